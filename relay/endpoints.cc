@@ -1,6 +1,5 @@
 #include "relay/endpoints.h"
 
-#include "lib/core/flow/conversations.h"
 #include "lib/core/limits.h"
 #include "lib/core/names.h"
 #include "lib/core/wire.h"
@@ -37,7 +36,7 @@ void ReplaceEndpoints(const OwnEndpoints& own, pb::Envelope& envelope) {
   }
   pb::ClusterState* const state = StateIn(envelope);
   if (state == nullptr) return;
-  state->set_relay_has_flows(HasFlows(*state, Channel::kFacts));  // R249
+  state->set_relay_has_flows(true);  // R249
   if (state->has_ventilator()) {
     replace(Channel::kLease, state->mutable_ventilator()->mutable_lease());
     replace(Channel::kIntake, state->mutable_ventilator()->mutable_intake());

@@ -320,7 +320,7 @@ void Dispatcher::OnIntake(Instant now, PeerId from, const Wire& wire, Outbox& ou
 
 void Dispatcher::OnAck(Instant now, const pb::Ack& ack, Outbox& outbox) {
   mill_.sink_heard = now;
-  mill_.SetSinkRoom(now, ack.room_bytes());
+  mill_.SetSinkRoom(ack.room_bytes());
   for (const uint32_t id : ack.yielding()) {  // R231
     if (auto* const batch = mill_.Find(id)) batch->lacks_sink_room = true;
   }

@@ -189,14 +189,13 @@ std::vector<pb::BatchClosed> Facts::OnReply(Instant now, const pb::FactsReply& r
     shared_from_ = 0;
     is_shared_urgent_ = false;
   }
-  mill_.SetSinkRoom(now, reply.room_bytes());
+  mill_.SetSinkRoom(reply.room_bytes());
   mill_.sink_full = reply.full();
   mill_.sink_durable = reply.ledger_sequence();
   mill_.yielding.Clear();
   for (const uint32_t id : reply.yielding()) mill_.yielding.Add(id);
   for (const auto& [id, batch] : mill_.active) {
     const bool lacks = std::ranges::count(reply.lack_room(), id) > 0;
-    if (batch->lacks_sink_room && !lacks) batch->sink_room_since = now;
     if (std::exchange(batch->lacks_sink_room, lacks) != lacks) mill_.feed_all = true;
   }
   std::vector<pb::BatchClosed> closed;

@@ -48,7 +48,6 @@ struct Mill {
   uint64_t sink_room = 0;  // R65; 0 until it said so
   std::string sink_full;   // why it has no space at all, or none for the files of some batch
   RangeSet yielding;       // batches that leave the rest of its space to other owners. R231
-  Instant sink_room_since{};
   Instant sink_heard{};
   uint64_t sink_written = 0;  // The last credit has come behind this row of the ledger. R31
   uint64_t sink_durable = 0;
@@ -93,11 +92,8 @@ struct Mill {
   void Count(const char* what, uint64_t times = 1) { counters[what] += times; }
   pb::Envelope NewEnvelope() const { return fanmill::NewEnvelope(member.identity()); }
   bool IsOwnChunk(uint64_t chunk) const { return ChunkEpoch(chunk) == StartsOf(options.epoch); }
-  void SetSinkRoom(Instant now, uint64_t bytes) {  // R65
-    if (sink_room == 0 && bytes > 0) {
-      sink_room_since = now;
-      feed_all = true;
-    }
+  void SetSinkRoom(uint64_t bytes) {  // R65
+    if (sink_room == 0 && bytes > 0) feed_all = true;
     sink_room = bytes;
   }
   bool IsSinkFull() const { return sink_room == 0 && !sink_full.empty(); }

@@ -60,7 +60,7 @@ void OutputReads::OnRequest(Instant now, PeerId from, const pb::OutputRequest& r
   pb::Envelope envelope = mill_.NewEnvelope();
   *envelope.mutable_peek() = request;
   envelope.mutable_peek()->set_request(number);
-  envelope.set_takes_slices(lane->flow != nullptr);  // R249
+  envelope.set_takes_slices(true);  // R249
   outbox.Send(lane->lease, std::move(envelope));
 }
 

@@ -7,7 +7,7 @@ add_subdirectory(peers)
 add_subdirectory(files)
 
 # The worker's side of the protocol: decides what runs, never runs it.
-add_library(worker_core STATIC batch_loads.cc batch_table.cc bulk_socket.cc cpu_pool.cc held_chunks.cc lane.cc leaving.cc live_output.cc
+add_library(worker_core STATIC batch_loads.cc batch_table.cc cpu_pool.cc held_chunks.cc lane.cc leaving.cc live_output.cc
   output_transfer.cc resource_pool.cc result_flow.cc result_packer.cc result_spool.cc session.cc slot_account.cc slot_account_waits.cc
   slot_schedule.cc tally.cc task_flow.cc)
 target_link_libraries(worker_core PUBLIC fanmill_core PRIVATE fanmill_command fanmill_details)

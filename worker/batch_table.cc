@@ -29,7 +29,7 @@ void BatchTable::AskSpecs(Instant now, bool has_lane, Outbox& outbox) {
     if (now >= request.due) {
       pb::Envelope envelope = NewEnvelope(context_.member.identity());
       envelope.mutable_spec_request()->set_batch(batch);
-      envelope.set_takes_slices(context_.member.state().ventilator().has_flows());  // R249
+      envelope.set_takes_slices(true);  // R249
       outbox.Send(PeerId{Channel::kLease}, std::move(envelope));
       request = {now + request.wait, std::min(request.wait * 2, context_.options.lease / 2)};
     }

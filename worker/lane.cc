@@ -216,7 +216,6 @@ void Lane::SetReady(Instant now, bool ready) {
 }
 
 void Lane::OnVerdicts(Instant now, const Verdicts& verdicts, Outbox& outbox) {
-  bool socket_is_new = false;
   for (const pb::Verdict& verdict : verdicts) {
     HeldChunk* const chunk = held_.Find(verdict.chunk());
     if (chunk == nullptr) continue;
@@ -224,7 +223,7 @@ void Lane::OnVerdicts(Instant now, const Verdicts& verdicts, Outbox& outbox) {
       context_.Count("R40");
       tasks_.Drop(now, *chunk, outbox);
     } else if (verdict.kind() == pb::RESEND) {
-      results_.Resend(now, *chunk, verdict.ended(), &socket_is_new, outbox);
+      results_.Resend(now, *chunk, verdict.ended(), outbox);
     }
   }
 }
@@ -299,8 +298,7 @@ void Lane::Tick(Instant now, Outbox& outbox) {
 
 Instant Lane::ReminderDue() const {
   const Instant due = silent_since_ + lease_ / 4;
-  const bool has_flows = context_.member.state().ventilator().has_flows();
-  return granted_ && has_flows && reported_ < due ? due : kNever;
+  return granted_ && reported_ < due ? due : kNever;
 }
 
 Instant Lane::NextDeadline() const {

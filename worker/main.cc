@@ -148,8 +148,7 @@ class SessionWithFiles final : public WrappedNode {
     }
     if (from.channel != Channel::kControl) return;
     const pb::ClusterState& state = session_.member().state();
-    link_.LeadTo(session_.member().identity(), state.sink().facts(), state.sink_epoch(),
-                 HasFlows(state, Channel::kFacts));
+    link_.LeadTo(session_.member().identity(), state.sink().facts(), state.sink_epoch());
     peers_.OnControl(now, session_.member().identity(),
                      wire != nullptr && !wire->envelope->heartbeat_reply().peers().empty());
     stage_.KeepOnly([this](uint32_t batch) { return session_.HasSpec(batch); });

@@ -39,8 +39,6 @@ class OutputTransfer {
 
   // Asks for the next part of the oldest output whose batch is wanted, unless it has already asked.
   void Ask(absl::FunctionRef<bool(uint32_t batch)> is_wanted, Outbox& outbox);
-  // Ignores the answer to the last question.
-  void WithdrawQuestion() { asked_ = nullptr; }
   // Returns nullopt for a read that is no longer wanted. An output that could not be read to its
   // end is cut there, or the result would never count (R64).
   std::optional<Part> OnRead(const Identity& identity, const OutputRead& read);

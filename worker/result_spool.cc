@@ -12,11 +12,6 @@ namespace {
 // So many batches may each fill the spool while they wait for the link.
 constexpr uint64_t kOverflowingBatchesMax = 3;
 
-bool HasLargeOutputs(const HeldChunk& chunk) {
-  return std::ranges::any_of(chunk.packets,
-                             [](const ResultPacket& packet) { return !packet.large.empty(); });
-}
-
 bool HasOnly(const ResultPacket& packet, const RangeSet& tasks) {
   return !tasks.empty() &&
          std::ranges::all_of(Unpack(packet.envelope->results().tasks()),
@@ -28,18 +23,11 @@ bool HasOnly(const ResultPacket& packet, const RangeSet& tasks) {
 bool ResultSpool::KnowSink(Instant now, Outbox& outbox) {
   const pb::ClusterState& state = context_.member.state();
   if (state.sink().results().empty()) return false;
-  // The credits pass through the ventilator. R31 repeats the results that a deleted flow has held.
-  if (!state.sink().has_flows() || (state.has_ventilator() && !state.ventilator().has_flows())) {
-    flow_.reset();
-  } else if (flow_ == nullptr) {
-    flow_ = std::make_unique<ResultFlow>(context_, transfer_, flow_ids_.Next());
-  }
   if (state.sink().results() == sink_endpoint_ && state.sink_epoch() == sink_epoch_) return false;
   sink_endpoint_ = state.sink().results();
   sink_epoch_ = state.sink_epoch();
   outbox.Send(PeerId{Channel::kNet}, Connect{Channel::kResults, sink_endpoint_});
-  bulk_.SetSink(sink_endpoint_, outbox);
-  if (flow_ != nullptr) flow_->outflow().Restart(now);
+  flow_.outflow().Restart(now);
   return true;
 }
 
@@ -92,58 +80,38 @@ void ResultSpool::FlushDueChunks(Instant now, Outbox& outbox) {
 }
 
 void ResultSpool::Resend(Instant now, HeldChunk& chunk, const pb::Ranges& ended_tasks,
-                         bool* socket_is_new,
                          Outbox& outbox) {  // R42
-  const bool is_sending = IsSending(chunk.id());
-  if (flow_ != nullptr && is_sending) return;
+  if (IsSending(chunk.id())) return;
   context_.Count("R42");
   ++chunk.resends;
-  if (flow_ == nullptr && HasLargeOutputs(chunk)) bulk_.Doubt(now, outbox);
-  const bool doubts_socket = flow_ == nullptr && chunk.resends > 1 && has_sink();
   RangeSet ended;
   RangeSet::Unpack(ended_tasks, kTasksPerBatchMax, &ended);
   for (const ResultPacket& packet : chunk.packets) {
-    if (HasOnly(packet, ended) || (is_sending && !packet.large.empty())) continue;
-    if (doubts_socket && packet.large.empty() && !std::exchange(*socket_is_new, true))
-      Reconnect(outbox);
-    SendPacket(now, chunk, packet, outbox);
+    if (!HasOnly(packet, ended)) SendPacket(now, chunk, packet, outbox);
   }
 }
 
 void ResultSpool::SendPacket(Instant now, const HeldChunk& chunk, const ResultPacket& packet,
                              Outbox& outbox) {
   if (!packet.large.empty()) transfer_.Queue(chunk.id(), packet);
-  if (flow_ != nullptr) return flow_->Add(now, packet, chunk.resends > 0, outbox);
-  if (!packet.large.empty()) return bulk_.Open(outbox);
-  outbox.Send(PeerId{Channel::kResults}, Wire{packet.envelope, {}});
+  flow_.Add(now, packet, chunk.resends > 0, outbox);
 }
 
 bool ResultSpool::Settle(Instant now, Duration lease, Outbox& outbox) {
-  if (flow_ == nullptr) {
-    if (bulk_.Flush(now, outbox)) transfer_.Ask([](uint32_t) { return true; }, outbox);
-    return false;
-  }
-  if (flow_->TakeStall(now, lease)) Reconnect(outbox);
-  const bool has_news = flow_->Settle(now, IsFull(), outbox);
-  transfer_.Ask([this](uint32_t batch) { return flow_->WantsPart(batch); }, outbox);
+  if (flow_.TakeStall(now, lease)) Reconnect(outbox);
+  const bool has_news = flow_.Settle(now, IsFull(), outbox);
+  transfer_.Ask([this](uint32_t batch) { return flow_.WantsPart(batch); }, outbox);
   return has_news;
 }
 
 bool ResultSpool::OnCredit(Instant now, const pb::Credit& credit) {
-  return flow_ != nullptr && flow_->OnCredit(now, credit, accounts_);
+  return flow_.OnCredit(now, credit, accounts_);
 }
 
-void ResultSpool::ForgiveStall(Instant now) {
-  if (flow_ != nullptr) flow_->outflow().ForgiveStall(now);
-}
-
-void ResultSpool::OnBulkFull(Instant now, Outbox& outbox) {
-  if (bulk_.OnFull(now, outbox)) transfer_.WithdrawQuestion();
-}
+void ResultSpool::ForgiveStall(Instant now) { flow_.outflow().ForgiveStall(now); }
 
 void ResultSpool::Discard(HeldChunk& chunk, Outbox& outbox) {
-  if (HasLargeOutputs(chunk)) bulk_.Forget(chunk.id());
-  if (flow_ != nullptr) flow_->outflow().Withdraw(chunk.id());
+  flow_.outflow().Withdraw(chunk.id());
   DropResults(chunk, outbox);
   EraseIfOver(chunk, outbox);
 }
@@ -168,32 +136,31 @@ void ResultSpool::OnOutputRead(Instant now, const OutputRead& read, Outbox& outb
   const std::optional<OutputTransfer::Part> part =
       transfer_.OnRead(context_.member.identity(), read);
   if (!part.has_value()) return;
-  flow_ != nullptr ? flow_->AddPart(now, *part) : bulk_.Send(part->chunk, part->messages, outbox);
+  flow_.AddPart(now, *part);
   if (!part->is_last) return;
   context_.Count("large_output");
   EraseIfOver(*held_.Find(part->chunk), outbox);
 }
 
 bool ResultSpool::IsSending(uint64_t chunk) const {
-  return transfer_.Has(chunk) || (flow_ != nullptr && flow_->outflow().Has(chunk));
+  return transfer_.Has(chunk) || flow_.outflow().Has(chunk);
 }
 
 uint64_t ResultSpool::DescribeChunks(
     bool with_tasks, google::protobuf::RepeatedPtrField<pb::HeldChunk>* held) const {
   const auto add_sending = [this](pb::HeldChunk& chunk) {
-    if (!IsSending(chunk.chunk())) return;
-    flow_ != nullptr ? chunk.set_is_sending(true) : chunk.set_finished(false);  // R30
+    if (IsSending(chunk.chunk())) chunk.set_is_sending(true);  // R30
   };
   return held_.Describe(with_tasks, add_sending, held);
 }
 
 void ResultSpool::DescribeFlow(Instant now, pb::LeaseReport& report) const {
-  if (flow_ != nullptr) flow_->Describe(now, *report.mutable_flow());
+  flow_.Describe(now, *report.mutable_flow());
 }
 
 RangeSet ResultSpool::Overflowing() const {
-  const bool may_overflow = flow_ != nullptr && flow_->held_back().size() <= kOverflowingBatchesMax;
-  return IsFull() && may_overflow ? flow_->held_back() : RangeSet();
+  const bool may_overflow = flow_.held_back().size() <= kOverflowingBatchesMax;
+  return IsFull() && may_overflow ? flow_.held_back() : RangeSet();
 }
 
 uint64_t ResultSpool::SpoolRoom() const {
@@ -209,7 +176,7 @@ uint64_t ResultSpool::SpoolRoom() const {
 }
 
 Instant ResultSpool::NextDeadline() const {
-  return std::min(flow_ != nullptr ? flow_->outflow().NextDeadline() : bulk_.NextDeadline(),
+  return std::min(flow_.outflow().NextDeadline(),
                   flush_due_.empty() ? kNever : flush_due_.front().due);
 }
 

@@ -1,16 +1,14 @@
 // ResultSpool: sends results to the sink, and keeps them until they are not needed any more. It
-// decides when to pack them, what to send again, and when to replace a socket to the sink.
+// decides when to pack them, what to send again, and when to replace the socket to the sink.
 #ifndef FANMILL_WORKER_RESULT_SPOOL_H_
 #define FANMILL_WORKER_RESULT_SPOOL_H_
 
 #include <cstdint>
 #include <deque>
-#include <memory>
 #include <string>
 #include <utility>
 
 #include "lib/core/random.h"
-#include "worker/bulk_socket.h"
 #include "worker/held_chunks.h"
 #include "worker/output_transfer.h"
 #include "worker/result_flow.h"
@@ -33,8 +31,7 @@ class ResultSpool {
   // Sends the pending results of a finished chunk at once, and those of other chunks soon.
   void Send(Instant now, HeldChunk& chunk, Outbox& outbox);
   void FlushDueChunks(Instant now, Outbox& outbox);
-  void Resend(Instant now, HeldChunk& chunk, const pb::Ranges& ended, bool* socket_is_new,
-              Outbox& outbox);
+  void Resend(Instant now, HeldChunk& chunk, const pb::Ranges& ended, Outbox& outbox);
   // Deletes the results of a forsaken chunk, and the chunk itself unless a slot has tasks of it.
   void Discard(HeldChunk& chunk, Outbox& outbox);
   void OnOutputRead(Instant now, const OutputRead& read, Outbox& outbox);
@@ -42,8 +39,6 @@ class ResultSpool {
   bool OnCredit(Instant now, const pb::Credit& credit);
   // No credit could arrive until now.
   void ForgiveStall(Instant now);
-  // The socket for large outputs has refused a message.
-  void OnBulkFull(Instant now, Outbox& outbox);
 
   // Sends what may go now. Returns true if the ventilator needs a report at once.
   bool Settle(Instant now, Duration lease, Outbox& outbox);
@@ -54,11 +49,9 @@ class ResultSpool {
   void DescribeFlow(Instant now, pb::LeaseReport& report) const;
   uint64_t SpoolRoom() const;
   // These three are as in ResultFlow.
-  RangeSet HeldBack() const { return flow_ != nullptr ? flow_->held_back() : RangeSet(); }
-  void SetUploads(SlowUploads uploads) {
-    if (flow_ != nullptr) flow_->SetUploads(std::move(uploads));
-  }
-  RangeSet TakeBlocked() { return flow_ != nullptr ? flow_->TakeBlocked() : RangeSet(); }
+  RangeSet HeldBack() const { return flow_.held_back(); }
+  void SetUploads(SlowUploads uploads) { flow_.SetUploads(std::move(uploads)); }
+  RangeSet TakeBlocked() { return flow_.TakeBlocked(); }
   // The results of these batches take no room, so that other owners' tasks can run. R231
   RangeSet& yielding() { return yielding_; }
   Instant NextDeadline() const;
@@ -83,9 +76,7 @@ class ResultSpool {
   HeldChunks& held_;
   SlotAccounts& accounts_;
   OutputTransfer transfer_;
-  Random flow_ids_{context_.options.incarnation};
-  std::unique_ptr<ResultFlow> flow_;  // null: the servers send no credits
-  BulkSocket bulk_{context_};
+  ResultFlow flow_{context_, transfer_, Random(context_.options.incarnation).Next()};
   std::deque<FlushDue> flush_due_;  // in the order of their time
   Duration unix_offset_{0};         // as the executor last reported it
   uint64_t sink_epoch_ = 0;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "lib/core/bulk_results.h"
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
 
@@ -41,30 +40,31 @@ void Session::Start(Instant now, Outbox& outbox) {
 
 void Session::Handle(Instant now, PeerId from, const Message& message, Outbox& outbox) {
   NoticePause(now);
-  std::visit(Overloaded{
-                 [&](const Wire& wire) { OnWire(now, from, wire, outbox); },
-                 [&](const Signal& signal) { OnSignal(now, signal, outbox); },
-                 [&](const StopAsked& asked) { OnStopAsked(now, asked, outbox); },
-                 [&](const TasksBegan& began) {
-                   if (tasks_.OnBegan(began.slot)) lane_.ReportSoon();
-                 },
-                 [&](const TasksRan& ran) {
-                   if (tasks_.OnRan(now, ran, outbox)) lane_.ReportSoon();
-                 },
-                 [&](const Uploaded& uploaded) { tasks_.OnUploaded(now, uploaded, outbox); },
-                 [&](const LoadMeasured& measured) { loads_.Add(measured); },
-                 [&](const TasksStopped& stopped) { OnStopped(now, stopped); },
-                 [&](const OutputRead& read) { results_.OnOutputRead(now, read, outbox); },
-                 [&](const OutputPeeked& peeked) {
-                   const size_t first = outbox.sent().size();
-                   live_output_.OnPeeked(peeked, outbox);
-                   conversations_.Divert(now, first, outbox);
-                 },
-                 [&](const Undeliverable& lost) { OnUndeliverable(now, lost, outbox); },
-                 [&](const BadFrame&) { Count("bad_frame"); },  // R1
-                 [&](const auto&) { Count("stray"); },
-             },
-             message);
+  std::visit(
+      Overloaded{
+          [&](const Wire& wire) { OnWire(now, from, wire, outbox); },
+          [&](const Signal& signal) { OnSignal(now, signal, outbox); },
+          [&](const StopAsked& asked) { OnStopAsked(now, asked, outbox); },
+          [&](const TasksBegan& began) {
+            if (tasks_.OnBegan(began.slot)) lane_.ReportSoon();
+          },
+          [&](const TasksRan& ran) {
+            if (tasks_.OnRan(now, ran, outbox)) lane_.ReportSoon();
+          },
+          [&](const Uploaded& uploaded) { tasks_.OnUploaded(now, uploaded, outbox); },
+          [&](const LoadMeasured& measured) { loads_.Add(measured); },
+          [&](const TasksStopped& stopped) { OnStopped(now, stopped); },
+          [&](const OutputRead& read) { results_.OnOutputRead(now, read, outbox); },
+          [&](const OutputPeeked& peeked) {
+            const size_t first = outbox.sent().size();
+            live_output_.OnPeeked(peeked, outbox);
+            conversations_.Divert(now, first, outbox);
+          },
+          [&](const Undeliverable&) { Count("undeliverable"); },  // R10, R20 and R31 repeat it.
+          [&](const BadFrame&) { Count("bad_frame"); },           // R1
+          [&](const auto&) { Count("stray"); },
+      },
+      message);
   Settle(now, outbox);
 }
 
@@ -111,12 +111,6 @@ void Session::OnRevoked(Instant now, const pb::Refused& refused, Outbox& outbox)
   Count("R227");
   notices_.push_back("stopping the running tasks and leaving: " + refused.reason());
   Obey(now, pb::KILL, false, 0, outbox);
-}
-
-void Session::OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox) {
-  Count("undeliverable");
-  // What else did not leave comes again by R10, R20 and R31.
-  if (undeliverable.to == kBulkResults) results_.OnBulkFull(now, outbox);
 }
 
 void Session::NoticePause(Instant now) {  // R55

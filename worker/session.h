@@ -73,7 +73,6 @@ class Session final : public Node {
  private:
   void OnWire(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   void OnRevoked(Instant now, const pb::Refused& refused, Outbox& outbox);
-  void OnUndeliverable(Instant now, const Undeliverable& undeliverable, Outbox& outbox);
   void NoticePause(Instant now);
   void Settle(Instant now, Outbox& outbox);
   void Count(const char* what) { ++counters_[what]; }

@@ -49,9 +49,8 @@ struct SessionOptions {
   Duration ask_every = Millis(500);     // for a spec; then ever more rarely
   Duration flush_every = Millis(25);    // results of a chunk that goes on wait at most so long
   Duration finished_every = Millis(1);  // likewise Finished words that are worth one
-  Duration bite = Millis(10);         // work that a slot is handed at a time, or a few short tasks
-  Duration start_gap{0};              // least time between the starts of two tasks
-  Duration retry_after = Millis(20);  // a part of an output that found no room
+  Duration bite = Millis(10);  // work that a slot is handed at a time, or a few short tasks
+  Duration start_gap{0};       // least time between the starts of two tasks
   Duration leave_after = Seconds(1);
   Duration signal_patience = Millis(500);
   worker::DepartureOptions departure;

@@ -37,7 +37,6 @@ class AppendQueue {
   // The next message that may be sent now, as an envelope without a header; null when all closed
   // ones were sent, or there is no room. It counts as sent.  R82
   v1::Envelope* TakeNext();
-  uint64_t bytes_under_way() const { return sent_bytes_; }
   size_t messages_under_way() const { return sent_; }
   // Returns the number of tasks that are durable or were sent.
   uint64_t sent_tasks() const { return sent_ == 0 ? durable_ : pending_[sent_ - 1].end; }

@@ -28,12 +28,11 @@ namespace {
 
 constexpr Duration kFlushAfter = Millis(20);  // a slow producer's tasks do not wait for company
 constexpr Duration kResendAfter = Millis(500);
-constexpr Duration kResendMuchAfter = Millis(1500);  // for a full message without a flow
 constexpr Duration kPumpEvery = Millis(100);
 // Longer than the ventilator is silent to a submitter who adds nothing: then it may be a new one,
 // which does not know yet that there is one.  R112
 constexpr Duration kSpeakAfter = Seconds(6);
-constexpr Duration kFullAfter = Seconds(1);              // without room, until it is told
+constexpr Duration kFullAfter = Seconds(1);  // without room, until it is told
 
 }  // namespace
 
@@ -76,7 +75,7 @@ struct BatchWriter::State {
   // Tasks wait in the queue while the link is full, or the ventilator might drop them. R81
   bool MustWait() const {
     const Transit link = transit();
-    if (!link.has_flows || !queue.is_under_way()) return link.has_unsent;
+    if (!queue.is_under_way()) return link.has_unsent;
     return link.has_unsent || suspects_gap || queue.messages_under_way() >= kFlowFramesMax;
   }
 
@@ -128,11 +127,8 @@ struct BatchWriter::State {
       }
     }
     if (queue.all_durable()) return SendSeal();
-    if (link.has_flows && queue.RewoundBytes() > kSliceBytesMin) return AskForLoss();
-    const bool may_be_slow =
-        queue.bytes_under_way() > kAppendBytesAim / 4 &&
-        unheard * kResendAfter < std::min(kResendMuchAfter, connection.options().patience / 2);
-    if (!may_be_slow) queue.Rewind();
+    if (queue.RewoundBytes() > kSliceBytesMin) return AskForLoss();
+    queue.Rewind();
     return absl::OkStatus();
   }
 

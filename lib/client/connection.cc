@@ -37,7 +37,6 @@ v1::Command CommandOf(v1::Command::Verb verb, uint32_t batch) {
 
 // A small request is only a question. The server ignores it while its reply is on the way. R249
 bool MayRepeat(const v1::Envelope& request, Instant sent, const Transit& transit) {
-  if (!transit.has_flows) return true;
   if (request.ByteSizeLong() <= kSliceBytesMin) return !transit.has_unsent && !transit.is_under_way;
   return transit.settled > sent;
 }
@@ -49,9 +48,8 @@ bool ChangesBatch(const v1::Envelope& request) {
          verb == v1::Command::START || verb == v1::Command::CANCEL;
 }
 
-ServerPort PortIn(const v1::ClusterState& state, Channel channel) {
-  return {channel == Channel::kIntake ? state.ventilator().intake() : state.sink().facts(),
-          HasFlows(state, channel)};
+std::string PortIn(const v1::ClusterState& state, Channel channel) {
+  return channel == Channel::kIntake ? state.ventilator().intake() : state.sink().facts();
 }
 
 }  // namespace
@@ -103,18 +101,17 @@ void Connection::Prepare(const std::vector<Channel>& channels) {
 }
 
 // Returns false if the port is unknown.
-bool Connection::LeadTo(Channel channel, const ServerPort& port) {
-  if (port.endpoint.empty()) return false;
+bool Connection::LeadTo(Channel channel, const std::string& port) {
+  if (port.empty()) return false;
   Conversation& conversation = conversations_[channel];
-  if (conversation.endpoint != port.endpoint || conversation.has_flows != port.has_flows)
-    conversation = {port.endpoint, port.has_flows, nullptr, std::nullopt};
+  if (conversation.endpoint != port) conversation = {port, nullptr, std::nullopt};
   conversation.is_guess = false;
   return true;
 }
 
 void Connection::OnState(const v1::ClusterState& state) {
   for (const Channel channel : {Channel::kIntake, Channel::kFacts}) {
-    const ServerPort port = PortIn(state, channel);
+    const std::string port = PortIn(state, channel);
     known().LearnPort(options_.controller, channel, port);
     if (conversations_[channel].is_guess && LeadTo(channel, port))
       OpenDealer(channel).IgnoreError();
@@ -132,7 +129,6 @@ absl::Status Connection::OpenDealer(Channel channel) {
     ASSIGN_OR_RETURN(sockets_, ClientSockets::Open(key_.get(), options_.insecure_network));
   }
   ASSIGN_OR_RETURN(conversation.dealer, sockets_->ConnectDealer(channel, conversation.endpoint));
-  if (conversation.has_flows) conversation.dealer->UseFlows();
   return absl::OkStatus();
 }
 

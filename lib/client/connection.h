@@ -66,7 +66,6 @@ class Connection {
   // Does what Send does about a silence, but sends only a mark. See Dealer::SendMark.
   absl::Status SendMark(Channel channel);
   Transit TransitOf(Channel channel) const;
-  bool SinkHasFlows() { return conversations_[Channel::kFacts].has_flows; }  // after FindSink
   // Several writers may share the connection. Until CloseInbox, Receive copies each Appended of the
   // batch to the inbox, so that no reply is lost while the caller waits for another one.
   std::deque<v1::Appended>& OpenInbox(uint32_t batch) { return inboxes_[batch]; }
@@ -115,7 +114,6 @@ class Connection {
     bool IsFound() const { return !endpoint.empty() && !is_guess; }
 
     std::string endpoint;  // empty: not looked up yet
-    bool has_flows = false;
     std::unique_ptr<Dealer> dealer;
     std::optional<Instant> unanswered_since;
     bool is_guess = false;  // It is prepared, but the controller has not named the endpoint yet.
@@ -127,7 +125,7 @@ class Connection {
   absl::StatusOr<v1::CommandReply> CommandFor(Duration patience, v1::Command command);
   bool Repeats(const absl::Status& status);
   absl::Status Find(const std::vector<Channel>& channels);
-  bool LeadTo(Channel channel, const ServerPort& port);
+  bool LeadTo(Channel channel, const std::string& port);
   void OnState(const v1::ClusterState& state);
   void OnRevision(uint32_t revision);
   absl::Status ServersAreTooOld();

@@ -88,15 +88,15 @@ void KnownBatches::Clear() {
 }
 
 void KnownBatches::LearnPort(const std::string& controller, Channel channel,
-                             const ServerPort& port) {
+                             const std::string& port) {
   const std::lock_guard lock(mutex_);
   ports_[{controller, channel}] = port;
 }
 
-ServerPort KnownBatches::PortOf(const std::string& controller, Channel channel) const {
+std::string KnownBatches::PortOf(const std::string& controller, Channel channel) const {
   const std::lock_guard lock(mutex_);
   const auto found = ports_.find({controller, channel});
-  return found == ports_.end() ? ServerPort() : found->second;
+  return found == ports_.end() ? std::string() : found->second;
 }
 
 }  // namespace fanmill::client

@@ -18,11 +18,6 @@
 
 namespace fanmill::client {
 
-struct ServerPort {
-  std::string endpoint;  // empty: unknown
-  bool has_flows = false;
-};
-
 class KnownBatches {
  public:
   // Returns false if the number has another stamp here. The earlier batch is then lost.
@@ -46,16 +41,16 @@ class KnownBatches {
   // Forgets all batches, for a viewer of whatever batch has a number now.
   void Clear();
 
-  void LearnPort(const std::string& controller, Channel channel, const ServerPort& port);
-  // The server may have moved since then.
-  ServerPort PortOf(const std::string& controller, Channel channel) const;
+  void LearnPort(const std::string& controller, Channel channel, const std::string& port);
+  // Returns "" if it is unknown. The server may have moved since then.
+  std::string PortOf(const std::string& controller, Channel channel) const;
 
  private:
   mutable std::mutex mutex_;
   BatchStamps stamps_;
   std::map<uint32_t, Seal> sealed_;
   RangeSet lost_;
-  std::map<std::pair<std::string, Channel>, ServerPort> ports_;
+  std::map<std::pair<std::string, Channel>, std::string> ports_;
 };
 
 }  // namespace fanmill::client

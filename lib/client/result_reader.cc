@@ -118,8 +118,7 @@ void ResultReader::Pop() {
 
 absl::StatusOr<bool> ResultReader::Fetch(Duration timeout) {
   Connection& connection = cluster_.connection();
-  // Without a flow, a page has to arrive before the connection takes its socket for dead.
-  if (page_.NeedsRoundTrip() && connection.SinkHasFlows()) {
+  if (page_.NeedsRoundTrip()) {
     ASSIGN_OR_RETURN(const Duration round_trip, TimeRoundTrip(connection, batch_));
     page_.OnRoundTrip(round_trip);
   }
@@ -193,7 +192,8 @@ absl::StatusOr<TaskEnds> ReadEnds(Cluster& cluster, uint32_t batch, const RangeS
     if (!reply->error().empty()) return absl::NotFoundError(reply->error());
     const v1::KnownFacts& page = reply->ends();
     if (page.answered_through() <= read.cursor())
-      return absl::DataLossError("the sink sent an invalid page; check the version of fanmill-sink");
+      return absl::DataLossError(
+          "the sink sent an invalid page; check the version of fanmill-sink");
     AddRanges(page.ok(), ends.ok);
     AddRanges(page.failed(), ends.failed);
     ends.is_read = reply->is_read();

@@ -25,7 +25,7 @@ std::shared_ptr<StoreLink> StoreLinkOf(Connection& connection) {
 
 absl::Status LeadToSink(Connection& connection, bool again) {
   ASSIGN_OR_RETURN(const std::string endpoint, connection.FindSink(again));
-  StoreLinkOf(connection)->LeadTo(connection.self(), endpoint, 0, connection.SinkHasFlows());
+  StoreLinkOf(connection)->LeadTo(connection.self(), endpoint, 0);
   return absl::OkStatus();
 }
 
@@ -39,10 +39,10 @@ absl::Status OpenStore(Cluster& cluster) {
 
 void PrepareStore(Cluster& cluster) {
   Connection& connection = cluster.connection();
-  const ServerPort sink =
+  const std::string sink =
       connection.known().PortOf(connection.options().controller, Channel::kFacts);
-  if (sink.endpoint.empty() || connection.options().inside != nullptr) return;
-  StoreLinkOf(connection)->LeadTo(connection.self(), sink.endpoint, 0, sink.has_flows);
+  if (sink.empty() || connection.options().inside != nullptr) return;
+  StoreLinkOf(connection)->LeadTo(connection.self(), sink, 0);
   connection.store_link()->Open();
 }
 

@@ -2,7 +2,6 @@
 
 #include <string_view>
 
-#include "lib/core/bulk_results.h"
 #include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/core/routes.h"
@@ -330,7 +329,7 @@ std::string Describe(const Message& message) {
           [](const LaneFailed& m) { return Line("LaneFailed").Text("reason", m.reason).Take(); },
           [](const CloseLane&) { return std::string("CloseLane"); },
           [](const Connect& m) {
-            Line line(IsBulk(m) ? "Connect bulk" : "Connect");
+            Line line("Connect");
             return line.Word("channel", ChannelName(m.channel)).Text("to", m.endpoint).Take();
           },
           [](const Disconnect& m) {

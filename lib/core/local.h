@@ -56,7 +56,7 @@ struct Connect {
   Channel channel;
   std::string endpoint;
   std::vector<std::string> prefixes = {};  // kSignal: what to subscribe to (SignalPrefix)
-  uint64_t lane = 0;                       // kLane: the token that admits it; see also IsBulk
+  uint64_t lane = 0;                       // kLane: the token that admits it
 };
 struct Disconnect {
   Channel channel;

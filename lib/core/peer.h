@@ -30,7 +30,7 @@ std::string_view ChannelName(Channel channel);
 inline bool IsLocal(Channel channel) { return channel >= Channel::kNet; }
 
 // id: on a binding ROUTER, the connection (whoever speaks next on it may be somebody else: what
-// matters is in the message); on lanes, the lane token; else 0, except for kBulkResults.
+// matters is in the message); on lanes, the lane token; else 0.
 struct PeerId {
   Channel channel;
   uint64_t id = 0;

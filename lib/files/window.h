@@ -12,8 +12,8 @@
 
 namespace fanmill {
 
-// The requests in flight to a sink with flows. Their replies and credits fit into half the queue of
-// its socket. Older parts and other workers take fewer.
+// The requests in flight to a sink. Their replies and credits fit into half the queue of
+// its socket. Other workers take fewer.
 inline constexpr size_t kStoreRequestsMax = 48;
 inline constexpr size_t kPlainRequestsMax = 8;
 inline constexpr uint64_t kSmallRequestBytesMax = 32 << 10;

@@ -81,7 +81,6 @@ class ConnectedDealer final : public Dealer {
   int event_fd() const override { return news_[0].fd; }
   Instant NextDeadline() const override { return line_.flows().NextDeadline(); }
   Duration round_trip() const override { return distance_.round_trip(); }
-  void UseFlows() override { has_flows_ = true; }
 
   // These marks form a flow of their own. Their sequence is the time at which they leave.
   void SendMark() override {
@@ -96,10 +95,9 @@ class ConnectedDealer final : public Dealer {
   // A DEALER does not report the end of its connection, but libzmq closes the descriptor.
   Transit transit() const override {
     const bool is_connecting = !has_received_ && distance_.MayBeConnecting(opened_);
-    if (!has_flows_) return {.is_in_use = is_connecting};
+    if (!has_flows_) return {.is_in_use = is_connecting, .settled = kNever};
     const bool is_in_use = Now() < used_until_ && inode_ != 0 && SocketInode(descriptor_) == inode_;
-    return {.has_flows = true,
-            .has_unsent = HasUnsent(),
+    return {.has_unsent = HasUnsent(),
             .has_unconfirmed = HasUnconfirmed(),
             .is_in_use = is_in_use || is_connecting,
             .is_under_way = is_in_use && (is_receiving_ || HasUnconfirmed()),
@@ -136,10 +134,10 @@ class ConnectedDealer final : public Dealer {
   FlowLine line_;
   std::vector<pollfd> news_{{line_.event_fd(), POLLIN, 0}};
   const Distance distance_;
+  const bool has_flows_ = line_.channel() != Channel::kControl;  // R249
   Instant silent_since_ = kNever;  // the first request after the last received frame
   bool has_received_ = false;
   std::string last_bad_frame_;
-  bool has_flows_ = false;
   bool is_receiving_ = false;          // A message has arrived in part.
   const uint64_t marks_ = RandomId();  // the id of their flow
   uint64_t last_mark_ = 0;

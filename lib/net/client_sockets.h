@@ -42,11 +42,9 @@ class Dealer {
   // It is 0 until a reply from that host has been late. See Distance.
   virtual Duration round_trip() const { return Duration{0}; }
 
-  // Lets large messages travel in flows. Call it before the first Send. A hub ignores it. R249
-  virtual void UseFlows() {}
   // Sends a mark whose credit advances Transit::settled, unless the flow has unconfirmed messages.
   virtual void SendMark() {}
-  virtual Transit transit() const { return {}; }
+  virtual Transit transit() const { return {.settled = kNever}; }
 };
 
 // Receives the cluster's signals and skips invalid frames. A signal waits until Receive is called,

@@ -11,7 +11,6 @@
 #include <variant>
 
 #include "lib/core/access.h"
-#include "lib/core/bulk_results.h"
 #include "lib/core/check.h"
 #include "lib/core/failed_results.h"
 #include "lib/core/routes.h"
@@ -222,7 +221,6 @@ void Loop::Flush() {
 void Loop::SendOut(PeerId to, Message message) {
   Trace(Direction::kOut, to, message);
   if (to.channel == Channel::kNet) return OnRequest(message);
-  if (to == kBulkResults) return SendFrame(lines_.back().get(), to, message);
   if (!IsLocal(to.channel)) {
     const bool on_lane = to.channel == Channel::kLane && lanes_.has_value();
     return SendFrame(on_lane ? lanes_->Find(to.id) : LineOf(to.channel).get(), to, message);
@@ -285,7 +283,7 @@ void Loop::CloseLaneOf(uint64_t lane) {
 }
 
 void Loop::ConnectLine(const Connect& connect) {
-  std::unique_ptr<Line>& line = IsBulk(connect) ? lines_.back() : LineOf(connect.channel);
+  std::unique_ptr<Line>& line = LineOf(connect.channel);
   FANMILL_CHECK(line == nullptr || !line->bound(), "a listening socket does not connect");
   if (IsStillConnecting(line.get(), connect)) return;
   if (line != nullptr && connect.channel == Channel::kControl) NoteSilence(connect.endpoint);

@@ -90,8 +90,8 @@ class Loop {
 
   Sockets& sockets_;
   LoopOptions options_;
-  // By channel, and then kBulkResults. The lanes that were bound are in lanes_.
-  std::array<std::unique_ptr<Line>, 9> lines_;
+  // By channel. The lanes that were bound are in lanes_.
+  std::array<std::unique_ptr<Line>, 8> lines_;
   std::map<const Line*, Attempt> attempts_;
   std::optional<Lanes> lanes_;
   std::vector<Peer> peers_;

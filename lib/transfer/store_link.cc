@@ -83,16 +83,12 @@ StoreLink::~StoreLink() {
   thread_.join();
 }
 
-void StoreLink::LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch,
-                       bool has_flows) {
+void StoreLink::LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch) {
   const Lock lock(mutex_);
   self_ = self;
-  if (endpoint.empty() ||
-      (endpoint == endpoint_ && sink_epoch == sink_epoch_ && has_flows == has_flows_))
-    return;
+  if (endpoint.empty() || (endpoint == endpoint_ && sink_epoch == sink_epoch_)) return;
   endpoint_ = endpoint;
   sink_epoch_ = sink_epoch;
-  has_flows_ = has_flows;
   needs_socket_ = true;
   window_ = {};
   if (thread_.joinable()) wake_->Wake();
@@ -162,11 +158,7 @@ void StoreLink::Serve() {
   std::unique_ptr<Dealer> dealer;
   for (Lock lock(mutex_); !is_over_;) {
     wake_->Take();
-    if (dealer != nullptr && has_flows_) {
-      RepeatLost(*dealer);
-    } else {
-      RepeatLate();
-    }
+    if (dealer != nullptr) RepeatLost(*dealer);
     if (needs_socket_ && !endpoint_.empty()) {
       if (!sockets.ok()) sockets = ClientSockets::Open(key_ ? &*key_ : nullptr, insecure_network_);
       trouble_ = sockets.ok() ? Connect(**sockets, dealer) : sockets.status();
@@ -198,20 +190,8 @@ absl::Status StoreLink::Connect(ClientSockets& sockets, std::unique_ptr<Dealer>&
   probed_ = kNever;
   if (!connected.ok()) return connected.status();
   dealer = *std::move(connected);
-  if (has_flows_) dealer->UseFlows();
   transit_ = dealer->transit();
   return absl::OkStatus();
-}
-
-// Without flows, only time can show a loss.
-void StoreLink::RepeatLate() {
-  if (in_flight_.empty() || Now() < in_flight_.front()->sent + window_.patience()) return;
-  if (heard_ > in_flight_.front()->sent) {
-    return waiting_.splice(waiting_.begin(), in_flight_, in_flight_.begin());
-  }
-  if (transit_.is_in_use) return;
-  window_.OnSilence();
-  needs_socket_ = true;
 }
 
 // A request is lost if a later request or mark has its answer. Its reply may also wait for the
@@ -237,7 +217,7 @@ void StoreLink::RepeatLost(Dealer& dealer) {
 // room of one piece, even if the others fill the window.
 StoreLink::Requests::iterator StoreLink::FindNext(Instant now) {
   auto next = waiting_.end();
-  size_t fewest = has_flows_ ? kStoreRequestsMax : kPlainRequestsMax;
+  size_t fewest = kStoreRequestsMax;
   if (waiting_.empty() || in_flight_.size() >= fewest) return next;
   std::unordered_map<const void*, size_t> ranks;
   uint64_t small_bytes = 0;

@@ -62,8 +62,7 @@ class StoreLink {
   ~StoreLink();
 
   // Sets the sender of the requests and the sink's endpoint for facts. Requests wait for it.
-  void LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch,
-              bool has_flows);
+  void LeadTo(const Identity& self, const std::string& endpoint, uint64_t sink_epoch);
   // Connects as soon as the endpoint is known, so that the first request need not wait for that.
   void Open();
   // Later requests for the batch carry this stamp. R213
@@ -95,7 +94,6 @@ class StoreLink {
   void WakeThread();
   void Serve();
   absl::Status Connect(ClientSockets& sockets, std::unique_ptr<Dealer>& dealer);
-  void RepeatLate();
   void RepeatLost(Dealer& dealer);
   Requests::iterator FindNext(Instant now);
   std::shared_ptr<Request> TakeNext(Instant now, Dealer& dealer);
@@ -114,7 +112,6 @@ class StoreLink {
   BatchStamps stamps_;
   std::string endpoint_;
   uint64_t sink_epoch_ = 0;
-  bool has_flows_ = false;
   bool needs_socket_ = true;
   bool is_over_ = false;
   absl::Status trouble_;

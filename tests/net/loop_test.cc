@@ -9,7 +9,6 @@
 #include <thread>
 #include <vector>
 
-#include "lib/core/bulk_results.h"
 #include "lib/journal/memory_journal.h"
 #include "tests/net/script_node.h"
 #include "tests/os/temp_dir.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/core/bulk_results.h"
 #include "lib/core/check.h"
 #include "lib/core/limits.h"
 #include "lib/core/wire.h"

@@ -1,5 +1,4 @@
 // Large outputs that cannot be read to their end: what is said of them is what was read.
-#include "lib/core/bulk_results.h"
 #include "lib/core/limits.h"
 #include "lib/core/validate.h"
 #include "tests/core/schema.h"

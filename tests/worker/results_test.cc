@@ -1,5 +1,4 @@
 // Results: packed columns, partial chunks, large outputs in parts.
-#include "lib/core/bulk_results.h"
 #include "lib/core/limits.h"
 #include "lib/core/outcome_code.h"
 #include "lib/core/validate.h"

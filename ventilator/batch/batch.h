@@ -186,7 +186,6 @@ struct Batch {
   uint64_t awaited_heartbeat = 0;
   pb::BatchPhase earlier_end = pb::FORMING;  // as in BatchState
   bool lacks_sink_room = false;              // Its uploads wait for space. R188
-  Instant sink_room_since{};
   // These tasks are cancelled before their start. The sink learns of none until its row is durable,
   // and it moves from the first set to the second. R204
   RangeSet withdrawing, withdrawn;

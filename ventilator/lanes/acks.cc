@@ -31,7 +31,7 @@ class TaskEnder {
     } else {
       for (uint64_t index = 0; index < chunk.tasks.size(); ++index) EndIndex(lane, chunk, index);
     }
-    lane.last_ack = {now_, chunk.sent};
+    lane.acked_chunk_sent = chunk.sent;
     lanes_.Remove(lane, at);
   }
 
@@ -46,7 +46,7 @@ class TaskEnder {
       }
       mill_.Count("stray_ack");
     });
-    if (chunk.live() < live) lane.last_ack = {now_, chunk.sent};
+    if (chunk.live() < live) lane.acked_chunk_sent = chunk.sent;
     lanes_.RemoveIfEmpty(lane, at);
     lanes_.MarkHungry(lane);
   }

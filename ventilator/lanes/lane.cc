@@ -123,7 +123,7 @@ Chunks::iterator Lane::Remove(Chunks::iterator chunk) {
   --windows.Find(chunk->second.batch)->chunks;
   finished_chunks -= chunk->second.finished ? 1 : 0;
   undurable_bytes -= chunk->second.bytes;
-  if (flow != nullptr) flow->Withdraw(chunk->first);
+  flow->Withdraw(chunk->first);
   return chunks.erase(chunk);
 }
 

@@ -34,7 +34,6 @@ struct Chunk {
   uint64_t id = 0;
   uint32_t batch = 0;
   bool finished = false;    // no task of it waits or runs there
-  bool resent = false;      // was told RESEND
   bool late = false;        // its tasks went elsewhere, yet its results count. R32
   bool doubted = false;     // the net did not take some message of the lane since it was sent
   uint64_t unfinished = 0;  // tasks that wait or run there: they fill the window
@@ -47,7 +46,6 @@ struct Chunk {
   uint64_t team = 0;               // as in TaskChunk
   Instant sent{};
   Instant finished_at{};  // or when RESEND was told last
-  Instant resent_at{};    // when RESEND was told first
   // If its results have reached the sink, they lie in the ledger up to this row. R31
   std::optional<uint64_t> last_row;
   Instant resend_due = kNever;
@@ -110,8 +108,7 @@ struct Lane {
   Instant probe_due = kNever;
   Duration probe_wait{0};  // from the next one to that after it
 
-  std::unique_ptr<Outflow> flow;  // of its chunks; null: the worker sends no credits. R250
-  bool has_result_flow = false;
+  std::unique_ptr<Outflow> flow;  // of its chunks. R250
   bool is_cut_from_sink = false;  // R32
   pb::ResultFlow results;         // as last reported
   Instant moved{};          // A slice or a credit of the worker has arrived, here or at the sink.
@@ -123,11 +120,7 @@ struct Lane {
   uint64_t undurable_bytes = 0;
   uint64_t cpus = 0;  // of the unfinished tasks
   uint64_t finished_chunks = 0;
-  struct LastAck {  // It has ended a task of the lane.
-    Instant at{};
-    Instant chunk_sent{};
-  };
-  LastAck last_ack;
+  Instant acked_chunk_sent{};  // when the chunk of the last ack that ended a task was sent
   std::vector<Team> teams;
   std::vector<Reservation> reservations;  // the oldest first
   uint64_t trial = 0;      // the last chunk that has borrowed their room on trial. R198
@@ -182,7 +175,7 @@ struct Lane {
   const pb::Backlog* BacklogOf(uint32_t batch) const;
   // Returns how many further tasks of the batch the link to the sink allows. R251
   uint64_t TasksAllowed(uint32_t batch) const;
-  bool HasUnsent() const { return flow != nullptr && flow->HasUnsent(); }
+  bool HasUnsent() const { return flow->HasUnsent(); }
   bool IsIdle() const { return cpus < slots; }
   // Returns the chunks and indexes of the tasks that count as running if the worker falls silent.
   std::set<std::pair<uint64_t, uint64_t>> PresumedRunning() const;

@@ -13,8 +13,7 @@ bool MovesPayload(const Lane& lane) {
   const auto has_files = [](const auto& window) { return window.shares->batch->spec.has_files(); };
   // The late answer may be the first one that lists a backlog.
   return lane.moved + Congestion::kUsualDelay > lane.asked || !lane.results.backlogs().empty() ||
-         lane.HasUnsent() ||
-         (lane.has_result_flow && std::ranges::any_of(lane.windows.all(), has_files));
+         lane.HasUnsent() || std::ranges::any_of(lane.windows.all(), has_files);
 }
 
 // A part never moves to another lane. R286
@@ -172,7 +171,6 @@ void Lanes::Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Ou
   AddChunk(lane, std::move(chunk));
   Changed(now, lane);
   Wire wire{std::make_shared<const pb::Envelope>(std::move(envelope)), {}};
-  if (lane.flow == nullptr) return outbox.Send(PeerId{Channel::kLane, lane.token}, std::move(wire));
   // A flow repeats only slices, and congestion may end the connection. R254
   const bool is_sliced = congestion_.IsRecent(now);
   lane.flow->Add(now, std::move(wire), {.tag = lane.sent_through, .is_sliced = is_sliced});
@@ -180,7 +178,6 @@ void Lanes::Send(Instant now, Lane& lane, Chunk chunk, pb::Envelope envelope, Ou
 }
 
 void Lanes::SendMore(Instant now, Lane& lane, Outbox& outbox) {
-  if (lane.flow == nullptr) return;
   const bool had_unsent = lane.HasUnsent();
   lane.flow->Send(now, mill_.member.identity(), outbox);
   if (had_unsent && !lane.HasUnsent()) MarkHungry(lane);

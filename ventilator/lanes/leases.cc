@@ -104,8 +104,7 @@ void Leases::Ping(Instant now, Lane& lane, Outbox& outbox) {
   envelope.mutable_lease_reply()->set_sequence(++lane.asks);
   lane.delay.OnAsk(now, lane.asks);
   const Duration every = std::max(PingEvery(now, lane), lane.ping_gap);
-  const Duration delay =
-      lane.flow != nullptr ? lanes_.congestion().Patience(now) : Duration{0};  // R254
+  const Duration delay = lanes_.congestion().Patience(now);  // R254
   envelope.mutable_lease_reply()->set_next_us(static_cast<uint64_t>((every + delay).count()));
   outbox.Send(lane.lease, std::move(envelope));
   lane.asked = std::min(lane.asked, now);
@@ -147,13 +146,12 @@ void Leases::OnUndeliverable(Instant now, const Undeliverable& failed) {
     if (lane == nullptr || !lane->ready) return;  // its probe: repeated anyway
     mill_.Count("lane_full");
     // Congestion also ends connections. The flow repeats its slices on the next one. R254
-    if (lane->flow != nullptr && lanes_.congestion().IsRecent(now) &&
+    if (lanes_.congestion().IsRecent(now) &&
         now < After(lane->flow->stalled_since(), kDeadPathLeases * mill_.options.lease))
       return;
     // A flow also sends marks, and their refusal says nothing about an older chunk. R218
     for (auto& [id, chunk] : lane->chunks) {
-      if (lane->flow == nullptr || now < chunk.sent + mill_.options.unreachable_after)
-        chunk.doubted = true;
+      if (now < chunk.sent + mill_.options.unreachable_after) chunk.doubted = true;
     }
     return lanes_.Doubt(now, *lane);
   }
@@ -314,8 +312,7 @@ void Leases::Strip(Instant now, Lane& lane) {
   const auto running = lane.PresumedRunning();
   for (auto it = lane.chunks.begin(); it != lane.chunks.end();) {
     Chunk& chunk = it->second;
-    const bool is_delivering = chunk.finished && lane.has_result_flow;
-    const bool may_rerun = !mill_.Find(chunk.batch)->spec.no_rerun() && !is_delivering;  // R151
+    const bool may_rerun = !mill_.Find(chunk.batch)->spec.no_rerun() && !chunk.finished;  // R151
     const uint64_t held = chunk.live();
     for (uint64_t index = 0; may_rerun && index < chunk.tasks.size(); ++index) {
       if (!running.contains({chunk.id, index}))
@@ -332,14 +329,13 @@ void Leases::Excuse(Duration pause) {  // R55
     lane.opened += pause;
     lane.heard += pause;
     lane.moved += pause;
-    if (lane.flow != nullptr) lane.flow->ForgiveStall(After(lane.flow->stalled_since(), pause));
+    lane.flow->ForgiveStall(After(lane.flow->stalled_since(), pause));
     lane.changed += pause;
     lane.unreachable = After(lane.unreachable, pause);
     lane.asked = After(lane.asked, pause);
     for (auto& [id, chunk] : lane.chunks) {
       chunk.sent += pause;
       chunk.finished_at += pause;
-      chunk.resent_at += pause;
       chunk.resend_due = After(chunk.resend_due, pause);
     }
   }

@@ -26,7 +26,7 @@ bool TakeLaneCredit(Instant now, Lanes& lanes, PeerId from, const pb::Envelope& 
                     Outbox& outbox) {
   if (!envelope.has_credit() && !envelope.has_slice()) return false;
   Lane* const lane = lanes.ByIncarnation(envelope.epoch());
-  if (lane == nullptr || lane->flow == nullptr) return false;
+  if (lane == nullptr) return false;
   // Credits go on while the worker gets no request for a report, so they cannot replace one.
   if (from == lane->lease) lane->moved = now;
   if (!envelope.has_credit() || !lane->flow->OnCredit(now, envelope.credit())) return false;

@@ -79,6 +79,7 @@ Lane& Opening::NewLane(uint64_t incarnation, Outbox& outbox) {
   while (token == 0 || lanes_.ByToken(token) != nullptr) token = draw();
   Lane& lane = lanes_.Add(token, incarnation);
   lane.nonce = random_.Next();
+  lane.flow = std::make_unique<Outflow>(PeerId{Channel::kLane, token}, lane.nonce);
   outbox.Send(PeerId{Channel::kNet}, OpenLane{token});
   return lane;
 }
@@ -101,10 +102,6 @@ void Opening::Introduce(Instant now, PeerId from, const pb::LeaseHello& hello, L
   const Duration left = Micros(static_cast<int64_t>(hello.time_left_us()));
   lane.ends = left == Duration{0} ? kNever : now + left;  // R168
   lane.spool_bytes = hello.spool_bytes();
-  if (lane.flow == nullptr && hello.revision() >= kRevisionFlows &&
-      mill_.options.endpoints.has_flows()) {
-    lane.flow = std::make_unique<Outflow>(PeerId{Channel::kLane, lane.token}, lane.nonce);
-  }
   lanes_.Heard(now, from, lane);
   lanes_.Changed(now, lane);
   lanes_.ProbeFrom(now, lane);

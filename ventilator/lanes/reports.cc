@@ -10,29 +10,9 @@ namespace {
 constexpr Duration kDoubtAfter = Millis(300);  // R34 for a chunk that the net may not have taken
 constexpr uint64_t kRunUsMax = uint64_t{1} << 48;  // A longer run time is not believed.
 
-// Returns the last time at which the sink may have refused the chunk's results. R65, R188
-Instant LastLackOfRoom(Instant now, const Mill& mill, const Chunk& chunk) {
-  const Instant for_all = mill.sink_room == 0 ? now : mill.sink_room_since;
-  const Batch* const batch = mill.Find(chunk.batch);
-  if (batch == nullptr) return for_all;
-  return batch->lacks_sink_room ? now : std::max(for_all, batch->sink_room_since);
-}
-
-// A report names an outstanding chunk whose results travel without a flow, so only the time can
-// show a loss. The chunk is `finished` since finished_at, or since its last RESEND. R253
-Row JudgeByTime(Instant now, const Mill& mill, const Lane& lane, const Chunk& here) {
-  if (!here.finished || mill.SinkIsSilent(now)) return Row::kKeep;  // no ack can be late
-  // On a slow link, its results may wait behind those that still arrive.
-  const Instant moved = lane.last_ack.chunk_sent < here.finished_at ? lane.last_ack.at : Instant{};
-  const auto waited = [&](Instant since) { return now - std::max(since, moved); };
-  const Instant overdue_since = std::max(here.resent_at, LastLackOfRoom(now, mill, here));
-  if (here.resent && !here.late && waited(overdue_since) >= mill.options.lease) return Row::kStuck;
-  return waited(here.finished_at) > mill.options.resend_after ? Row::kResend : Row::kKeep;
-}
-
-// A report names an outstanding chunk whose results travel in a flow. R30 to R32
-Row JudgeInFlow(Instant now, const Mill& mill, const Lane& lane, const pb::HeldChunk& held,
-                Chunk& here) {
+// A report names an outstanding chunk. R30 to R32
+Row JudgeHeld(Instant now, const Mill& mill, const Lane& lane, const pb::HeldChunk& held,
+              Chunk& here) {
   if (!held.finished() || held.is_sending() || mill.SinkIsSilent(now)) {
     here.last_row.reset();
     here.resend_due = kNever;
@@ -52,9 +32,7 @@ Row JudgeMissing(Instant now, const Mill& mill, const Lane& lane, const Congesti
                  const Chunk& here, uint64_t lane_through) {
   if (here.id <= lane_through) return Row::kLost;
   bool is_lost = now > here.sent + kDoubtAfter;
-  if (!here.doubted && lane.flow == nullptr) {  // R253
-    is_lost = now > After(here.sent, mill.options.lease);
-  } else if (!here.doubted && lane.flow->Has(here.id)) {
+  if (!here.doubted && lane.flow->Has(here.id)) {
     is_lost = congestion.HasStalledFor(now, lane.flow->stalled_since(),
                                        kStallLeases * mill.options.lease);
   }
@@ -67,7 +45,6 @@ void TakeResultFlow(Instant now, const Mill& mill, const pb::LeaseReport& report
   constexpr uint64_t kExchangeBytes = 400;
   constexpr uint64_t kLinkParts = 40;
   if (!lane.results.backlogs().empty()) lane.unsold_until = {};  // A limit may have ended. R251
-  lane.has_result_flow = report.has_flow();
   lane.results = report.flow();
   if (mill.SinkIsSilent(now)) lane.stall_excused = now;
   Congestion& congestion = lanes.congestion();
@@ -194,8 +171,8 @@ Row Reports::TakeOver(Instant now, Lane& lane, const pb::HeldChunk& held, Chunks
   if (lanes_.AllTerminal(chunk)) return Row::kDropDone;
   const bool needs_care = batch->spec.no_rerun() && !mill_.IsOwnChunk(chunk.id);
   AdoptTasks(*batch, chunk, known, needs_care ? PassedOn(*batch, chunk, held) : RangeSet());
-  chunk.finished = chunk.resent = held.finished();
-  chunk.sent = chunk.finished_at = chunk.resent_at = now;
+  chunk.finished = held.finished();
+  chunk.sent = chunk.finished_at = now;
   // The tasks of a late chunk take room too, because the worker still runs them.
   chunk.unfinished = chunk.finished ? 0 : chunk.late ? chunk.tasks.size() : chunk.live();
   Chunk& here = lanes_.AddChunk(lane, std::move(chunk));
@@ -243,7 +220,7 @@ void Reports::OnReport(Instant now, PeerId from, uint64_t incarnation,
     pb::Verdict& verdict = *reply.add_verdicts();
     verdict.set_chunk(held.chunk());
     verdict.set_kind(row == Row::kResend ? pb::RESEND : pb::DROP);
-    if (row != Row::kResend || !lane->has_result_flow) continue;
+    if (row != Row::kResend) continue;
     const Chunk& chunk = lane->chunks.at(held.chunk());
     *verdict.mutable_ended() = EndedTasks(*mill_.Find(chunk.batch), chunk);
   }
@@ -346,7 +323,7 @@ Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held) {
   const auto found = lane.chunks.find(held.chunk());
   if (found == lane.chunks.end()) return Row::kDropUnknown;
   Chunk& chunk = found->second;
-  if (lane.flow != nullptr) lane.flow->Withdraw(chunk.id);  // It has arrived, and needs no mark.
+  lane.flow->Withdraw(chunk.id);  // It has arrived, and needs no mark.
   RangeSet unfinished;
   if (held.finished()) {
     lane.Finish(chunk, now);
@@ -359,16 +336,13 @@ Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held) {
     // Large outputs on their way out: the time to miss them begins when they are through, and that
     // is to be seen soon.
     if (chunk.finished) lanes_.Changed(now, lane);
-    chunk.finished_at = chunk.resent_at = now;
+    chunk.finished_at = now;
   }
   TakeReturned(now, lane, chunk, held);
   lanes_.RemoveIfEmpty(lane, found);
   if (!lane.chunks.contains(held.chunk())) return Row::kDropUnknown;
-  const Row row = lane.has_result_flow ? JudgeInFlow(now, mill_, lane, held, chunk)
-                                       : JudgeByTime(now, mill_, lane, chunk);
+  const Row row = JudgeHeld(now, mill_, lane, held, chunk);
   if (row == Row::kResend) {
-    if (!chunk.resent) chunk.resent_at = now;
-    chunk.resent = true;
     chunk.finished_at = now;
   } else if (row == Row::kStuck) {
     StopFeeding(now, lane, chunk);

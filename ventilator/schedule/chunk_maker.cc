@@ -36,9 +36,7 @@ class ChunkFiller {
         lane_(lane),
         slots_of_all_(slots_of_all),
         tasks_max_(TasksAllowed(now, lane, batch)),
-        bytes_max_(std::min<uint64_t>(kChunkPayloadBytesMax, lane.flow != nullptr
-                                                                 ? lane.flow->window().bytes()
-                                                                 : UINT64_MAX)),
+        bytes_max_(std::min<uint64_t>(kChunkPayloadBytesMax, lane.flow->window().bytes())),
         unfinished_(lane.windows.Unfinished(batch.id)),
         // R151: a task that may not run again is lost with its worker, so it waits behind none.
         taken_places_(sharing.set_aside + (batch.spec.no_rerun()

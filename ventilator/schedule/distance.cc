@@ -36,7 +36,7 @@ uint64_t BridgeNs(Instant now, const Lane& lane, const Batch& batch) {
   if (batch.spec.has_files() || std::ranges::any_of(lane.windows.all(), has_files))
     delay *= kRoundTripsWithFiles;
   // Two chunks fill the window, and each must last for the delay.
-  return now <= lane.last_ack.chunk_sent + kPromptInDelays * delay ? InNs(2 * delay) : 0;
+  return now <= lane.acked_chunk_sent + kPromptInDelays * delay ? InNs(2 * delay) : 0;
 }
 
 }  // namespace fanmill::ventilator

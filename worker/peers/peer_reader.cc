@@ -27,7 +27,6 @@ PeerReader::PeerReader(std::unique_ptr<Dealer> dealer, pb::SourceReply peer, con
       speed_(speed),
       next_(first),
       heard_(Now()) {
-  dealer_->UseFlows();  // The requests are small, so an older peer needs no exception.
   Send(kGreeting, {});
 }
 

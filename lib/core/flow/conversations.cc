@@ -31,12 +31,6 @@ bool IsReplyOfExchange(const pb::Envelope& e) {
 
 }  // namespace
 
-bool HasFlows(const pb::ClusterState& state, Channel channel) {
-  if (channel != Channel::kFacts) return state.ventilator().has_flows();
-  const bool is_relayed = state.has_ventilator() && state.ventilator().acks().empty();  // R132
-  return state.sink().has_flows() && (!is_relayed || state.relay_has_flows());
-}
-
 std::optional<Message> Conversations::Receive(Instant now, PeerId from, const Wire& wire,
                                               Outbox& outbox) {
   const pb::Envelope& envelope = *wire.envelope;

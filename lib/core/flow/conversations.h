@@ -17,9 +17,6 @@ namespace fanmill {
 inline constexpr size_t kConversationsMax = 32768;  // Further peers get whole messages.
 inline constexpr size_t kUnsentMessagesMax = 128;   // for one peer; further ones are dropped
 
-// Returns true if a client may use flows on the intake or the facts channel.
-bool HasFlows(const pb::ClusterState& state, Channel channel);
-
 class Conversations {
  public:
   // `self` outlives it.
@@ -31,7 +28,7 @@ class Conversations {
   // Moves the outbox's large messages for peers that take slices into their flows. It leaves the
   // messages before `first` alone.
   void Divert(Instant now, size_t first, Outbox& outbox);
-  // Call this before each message to a server that has flows. A server learns it in Receive.
+  // Call this before each message to a server. A server learns it in Receive.
   void AddPeer(Instant now, PeerId peer);
   void ForgetPeer(PeerId peer);
   void Tick(Instant now, Outbox& outbox);
