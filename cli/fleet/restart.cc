@@ -51,7 +51,6 @@ class ClusterRestart {
     if (status.ok()) status = CheckPrograms();
     if (status.ok()) status = ConnectToController();
     if (status.ok()) status = CheckRevisions();
-    if (status.ok()) status = CompleteSettings();
     // The new supervisor comes first. If this command dies, it starts the part that is missing.
     if (status.ok() && is_supervised_) status = HandOverSupervisor();
     // A job that waits may have the old ticket, or a worker that would get no task.
@@ -142,14 +141,6 @@ class ClusterRestart {
         return refuse(WorkerVersionText(member), ", or first drain the workers of that version");
     }
     return absl::OkStatus();
-  }
-
-  // Adds what an earlier version has not recorded, and what `fanmill up` needs after a reboot.
-  absl::Status CompleteSettings() {
-    fleet::ClusterSettings settings = request_.settings;
-    if (settings.last_start == fleet::LastStart())
-      settings.last_start = fleet::LastStart::Here(plan_.listen);
-    return settings == request_.settings ? absl::OkStatus() : RecordSettings(record_, settings);
   }
 
   absl::Status HandOverSupervisor() {

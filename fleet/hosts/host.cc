@@ -17,7 +17,6 @@ constexpr char kLineForm[] =
     "a line is: HOST [slots=N], and may also have setup=, host-dir=, route=, spill-dir=, "
     "spool-bytes=, cache=, cache-size=, open=, close=, serve=, serve-ports=, tool=, offer=, "
     "memory= and tag=";
-constexpr std::string_view kNewerMark = "#newer:";
 constexpr char kTunnelAt[] = "tunnel:";
 constexpr char kVia[] = "via:";
 constexpr uint32_t kTunnelPortMin = 1024;
@@ -64,10 +63,8 @@ absl::StatusOr<std::vector<std::string>> SettingsIn(const std::string& text) {
   char quote = 0;
   for (size_t at = 0; at < text.size(); ++at) {
     const char letter = text[at];
-    if (quote == 0 && letter == '#') {
-      if (text.compare(at, kNewerMark.size(), kNewerMark) != 0) break;
-      at += kNewerMark.size() - 1;
-    } else if (quote == '"' && letter == '\\' && at + 1 < text.size()) {
+    if (quote == 0 && letter == '#') break;
+    if (quote == '"' && letter == '\\' && at + 1 < text.size()) {
       ++at;
       words.back() += text[at] == 'n' ? '\n' : text[at];
     } else if (quote == 0 ? letter == '\'' || letter == '"' : letter == quote) {
@@ -124,17 +121,6 @@ std::string Host::Line() const {
                    SettingText("setup", worker.setup));
   for (const auto& [option, value] : worker.options) line += SettingText(option.substr(2), value);
   return line;
-}
-
-std::string Host::RecordLine() const {
-  Host older = *this;
-  Host newer;
-  older.worker.options.clear();
-  for (const OptionValue& option : worker.options) {
-    (IsNewerOption(option.name) ? newer : older).worker.options.push_back(option);
-  }
-  if (newer.worker.empty()) return Line();
-  return older.Line() + " " + std::string(kNewerMark) + newer.Line();
 }
 
 std::string Host::Destination() const {

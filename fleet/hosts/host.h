@@ -45,8 +45,6 @@ struct Host {
 
   // "node1 slots=8 setup='module load x'", as ParseHost reads it.
   std::string Line() const;
-  // The same, but settings that earlier versions would refuse stand in a comment, behind "#newer:".
-  std::string RecordLine() const;
   std::string Destination() const;  // for ssh
   std::string FileName() const;
   // Returns this host with the settings of `other` in the place of those that are not given.

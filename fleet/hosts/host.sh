@@ -192,13 +192,8 @@ take_program() {
   trap - EXIT HUP PIPE TERM
 }
 
-# Older versions unpack into PROGRAM.PID, where another host with this home may still be writing.
 delete_broken_copies() {
   for old in "$here"/copy.*; do [ ! -d "$old" ] || rm -rf "$old"; done
-  for old in "$base"/fanmill-worker-*.* "$base"/fanmill-relay-*.*; do
-    case ${old##*.} in '' | *[!0-9]*) continue ;; esac
-    recent=$(find "$old" -mmin -10) && [ -z "$recent" ] && rm -rf "$old" && rmdir "${old%.*}"
-  done
 } 2>/dev/null
 
 # Puts the program and the key in place. Exits if the program has to be sent first, or if the worker is kept.

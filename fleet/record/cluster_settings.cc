@@ -14,7 +14,6 @@
 #include "lib/core/printable.h"
 #include "lib/net/own_cluster.h"
 #include "lib/os/clock.h"
-#include "lib/os/kin.h"
 #include "lib/os/process.h"
 
 namespace fanmill::fleet {
@@ -23,23 +22,6 @@ namespace {
 constexpr char kSettingsFile[] = "/settings";
 constexpr size_t kHostsDescribedMax = 5;
 constexpr size_t kDescriptionBytesMax = 600;
-
-// Returns the lines that the missing file would have.
-std::vector<std::string> SettingsOfProcesses(const std::string& state) {
-  std::vector<std::string> lines;
-  size_t workers = 0;
-  for (const RecordedProcess& process : RecordedProcesses(state)) {
-    if (process.IsWorker()) ++workers;
-    if (!process.Runs()) continue;
-    const std::vector<std::string> words = ArgumentsOf(process.pid);
-    for (size_t i = 0; i + 1 < words.size(); ++i) {
-      if (words[i] != "--slots" && words[i] != "--durability") continue;
-      lines.push_back(absl::StrCat(words[i].substr(2), " ", words[i + 1]));
-    }
-  }
-  if (workers > 0) lines.push_back(absl::StrCat("workers ", workers));
-  return lines;
-}
 
 uint32_t DefaultWorkers(bool is_remote) { return is_remote ? 0 : 1; }
 
@@ -139,7 +121,12 @@ ClusterSettings ClusterSettings::Parse(const std::vector<std::string>& lines) {
 
 ClusterSettings RecordedSettings(const std::string& state) {
   const std::vector<std::string> lines = RecordLines(state + kSettingsFile);
-  auto settings = ClusterSettings::Parse(lines.empty() ? SettingsOfProcesses(state) : lines);
+  auto settings = ClusterSettings::Parse(lines);
+  if (lines.empty()) {
+    const auto workers =
+        std::ranges::count_if(RecordedProcesses(state), &RecordedProcess::IsWorker);
+    if (workers > 0) settings.workers = static_cast<uint32_t>(workers);
+  }
   settings.door = RecordedDoor(state);
   return settings;
 }

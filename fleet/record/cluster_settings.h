@@ -68,7 +68,7 @@ struct ClusterSettings {
   bool operator==(const ClusterSettings&) const = default;
 };
 
-// If an earlier version has started the cluster, the settings come from the running processes.
+// The first releases recorded only the processes, which give the number of workers.
 ClusterSettings RecordedSettings(const std::string& state);
 absl::Status RecordSettings(const ClusterRecord& record, const ClusterSettings& settings);
 

@@ -32,7 +32,6 @@ export FANMILL_SETUP_VARIABLES="$(set +ex -f; IFS=$fanmill_end
   done)"
 unset fanmill_before fanmill_after fanmill_end
 shift; exec "$@")sh";
-constexpr char kNewerOptionKey[] = "newer_option";
 
 // Returns what the option sets, such as "--memory" or "--tool NAME".
 std::string SubjectOf(const OptionValue& option) {
@@ -47,10 +46,6 @@ std::string SubjectOf(const OptionValue& option) {
 bool IsWorkerOption(const std::string& name) {
   return std::ranges::any_of(kWorkerOptions,
                              [&name](const WorkerOption& option) { return name == option.name; });
-}
-
-bool IsNewerOption(const std::string& name) {
-  return name.starts_with("--cache") || name.starts_with("--serve");
 }
 
 WorkerSettings WorkerSettings::KeptBeside(const WorkerSettings& later) const {
@@ -131,16 +126,15 @@ void WorkerSettings::WriteLines(
     const std::function<void(const char*, const std::string&)>& write) const {
   if (!setup.empty()) write("setup", setup);
   for (const auto& [name, value] : options) {
-    const char* const key = IsNewerOption(name) ? kNewerOptionKey : option_key;
-    write(key, name);
-    write(key, value);
+    write(option_key, name);
+    write(option_key, value);
   }
 }
 
 void WorkerSettings::ReadLine(const char* option_key, const std::string& key,
                               const std::string& text) {
   if (key == "setup") setup = text;
-  if (key != option_key && key != kNewerOptionKey) return;
+  if (key != option_key) return;
   const bool is_value = !options.empty() && options.back().value.empty();
   (is_value ? options.back().value : options.emplace_back().name) = text;
 }

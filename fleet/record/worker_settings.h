@@ -49,8 +49,6 @@ inline constexpr WorkerOption kWorkerOptions[] = {
 };
 
 bool IsWorkerOption(const std::string& name);
-// Returns true if earlier versions lack the option. Records keep it where those do not read it.
-bool IsNewerOption(const std::string& name);
 
 struct OptionValue {
   std::string name;   // such as "--tool"

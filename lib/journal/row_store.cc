@@ -120,17 +120,20 @@ absl::Status RowStore::CheckKind(const std::string& file, const std::string& wha
   if (!row.ok()) return row.status();
   const std::string kept = *row ? kind.Blob(0) : "";
   kind.Reset();
-  if (kept == what) return UpgradeFrom(schema);
+  if (kept == what) return UpgradeFrom(schema, what);
   return absl::FailedPreconditionError(
       absl::StrCat(file, " is a ", kept, ", not a ", what, "; give each process its own --state"));
 }
 
-absl::Status RowStore::UpgradeFrom(uint64_t schema) {
+absl::Status RowStore::UpgradeFrom(uint64_t schema, const std::string& what) {
   if (schema == kRowStoreSchema) return absl::OkStatus();
   const std::string tables =
       schema < 3 ? absl::StrCat(CheckpointStore::kTable, Forgetting::kTable, CountedBytes()) : "";
+  // These checkpoints may lack the owners of batches. The rows have them, and all other facts.
+  const char* const checkpoints =
+      schema < 12 && what == "manifest" ? "DELETE FROM checkpoints;" : "";
   return database_.Run(absl::StrCat("BEGIN; PRAGMA user_version = ", kRowStoreSchema, ";",
-                                    schema < 2 ? kLargeTable : "", tables, "COMMIT"));
+                                    schema < 2 ? kLargeTable : "", tables, checkpoints, "COMMIT"));
 }
 
 absl::Status RowStore::ReadTotals() {

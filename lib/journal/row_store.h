@@ -29,7 +29,7 @@ enum class Durability {
 };
 
 // The schema that this version writes; a file of a newer one is refused.
-inline constexpr uint64_t kRowStoreSchema = 11;
+inline constexpr uint64_t kRowStoreSchema = 12;
 // A row above this goes into a segment.
 inline constexpr uint64_t kRowInlineBytesMax = 64 << 10;
 
@@ -102,7 +102,7 @@ class RowStore {
         last_row_(LastRow::Open(file)),
         durability_(durability) {}
   absl::Status CheckKind(const std::string& file, const std::string& what, bool alone);
-  absl::Status UpgradeFrom(uint64_t schema);
+  absl::Status UpgradeFrom(uint64_t schema, const std::string& what);
   absl::Status ReadTotals();
   absl::Status RecoverSegments();
   absl::Status EraseFirstRecord(const Forgetting::Slice& slice);

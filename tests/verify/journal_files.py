@@ -7,7 +7,7 @@ import sys
 
 USAGE, UNREADABLE = 2, 5
 INSTANTS_TRIED = 2000
-SCHEMA = 11  # the newest that is known here
+SCHEMA = 12  # the newest that is known here
 
 
 class Changed(Exception):

@@ -58,8 +58,7 @@ std::optional<pb::Envelope> RefuseOtherOwner(const Mill& mill, const Intake& int
        {envelope.append().batch(), envelope.seal().batch(), envelope.steer().batch(),
         envelope.estimates().batch(), intake.BatchOfToken(open), open.spec().retry_of(),
         open.spec().limit_of()}) {
-    std::optional<std::string> owner = stored.OwnerOf(batch);
-    if (!owner.has_value() && IsAboutSharing(envelope.steer()) && stored.Has(batch)) owner = "";
+    const std::optional<std::string> owner = stored.OwnerOf(batch);
     if (!owner.has_value()) continue;
     const std::string why = WhyNotOwner(request, batch, *owner);
     if (!why.empty()) return RefusalOfRequest(mill, envelope, batch, why);

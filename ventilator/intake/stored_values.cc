@@ -31,7 +31,7 @@ void StoredValues::Settle(uint32_t batch) {
   const auto rows = unsettled_.extract(batch);
   if (rows.empty()) return;
   AddSettled(batch, rows.mapped().bytes);
-  if (const Batch* known = mill_.Find(batch)) owners_[batch] = known->spec.owner();
+  owners_[batch] = OwnerOf(batch).value_or("");
   unsaved_bytes_ += rows.mapped().bytes;
 }
 
@@ -131,7 +131,7 @@ uint64_t StoredValues::SaveIfDue(uint64_t durable, pb::ManifestCheckpoint& check
     saved.set_batch(batch);
     saved.set_bytes(bytes);
     saved.set_is_shared(mill_.shared.Contains(batch));
-    if (const auto owner = OwnerOf(batch)) saved.set_owner(*owner);
+    saved.set_owner(owners_.at(batch));
   }
   saved_as_shared_ = mill_.shared;
   // Rows behind the first one of a live batch stay unsaved. Their bytes are not known.
@@ -143,7 +143,7 @@ void StoredValues::Load(uint64_t through, const pb::ManifestCheckpoint& checkpoi
   saved_through_ = through;
   for (const pb::SettledBatch& saved : checkpoint.batches()) {
     AddSettled(saved.batch(), saved.bytes());
-    if (saved.has_owner()) owners_[saved.batch()] = saved.owner();
+    owners_[saved.batch()] = saved.owner();
     mill_.SetShared(saved.batch(), saved.is_shared());
   }
   saved_as_shared_ = mill_.shared;

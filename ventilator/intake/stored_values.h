@@ -37,7 +37,7 @@ class StoredValues {
   bool Has(uint32_t batch) const { return unsettled_.contains(batch) || IsSettled(batch); }
   bool IsSettled(uint32_t batch) const { return settled_.contains(batch); }
   bool HasSettled() const { return !settled_.empty(); }
-  // Returns nullopt for an unknown batch, or if an older version has written its checkpoint. R236
+  // Returns nullopt for an unknown batch. R236
   std::optional<std::string> OwnerOf(uint32_t batch) const;
 
   // If a checkpoint is due, adds the settled batches to it, and returns the last row that it
