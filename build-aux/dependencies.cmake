@@ -14,9 +14,9 @@ if(NOT Protobuf_FOUND)
   endif()
   find_package(Protobuf REQUIRED)
 endif()
-# SHA-256, compression and tar for the files of tasks. An archive spares each start a shared library.
+# SHA-256, compression, tar and CRC-32 for the files of tasks, and UTF-8. An archive spares each start a shared library.
 # The shared libarchive would also bring libxml2 and ICU, which tar does not need.
-foreach(module nettle libzstd libarchive)
+foreach(module nettle libzstd libarchive libdeflate libutf8proc)
   string(REPLACE libzstd zstd name ${module})
   string(REGEX REPLACE ^lib "" stem ${module})
   pkg_check_modules(fanmill_${name} REQUIRED ${module})

@@ -57,7 +57,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_COMPRESSION_TYPE xz)
 
 fanmill_package(fanmill cppzmq libabsl libcli11 libfmt libprotobuf libspdlog libsqlite3 libzstd nettle
-                libarchive libtomlplusplus nlohmann-json3)
+                libarchive libdeflate libtomlplusplus libutf8proc nlohmann-json3)
 set(CPACK_DEBIAN_FANMILL_PACKAGE_SECTION utils)
 set(CPACK_DEBIAN_FANMILL_PACKAGE_SHLIBDEPS ON)
 # `fanmill dashboard` loads it on demand, so dpkg-shlibdeps does not see it.
@@ -68,12 +68,15 @@ Fanmill runs thousands to millions of commands in parallel. Each task has
 exactly one result, even if workers or servers are killed. An interrupted run
 resumes where it stopped, and a report shows how the time was spent.")
 
-if(absl_archives AND fanmill_zstd_library MATCHES "\\.a$" AND fanmill_libarchive_library MATCHES "\\.a$"
-   AND NOT FANMILL_SANITIZE)
+set(shared_parts ${fanmill_zstd_library} ${fanmill_libarchive_library} ${fanmill_libdeflate_library}
+    ${fanmill_libutf8proc_library})
+list(FILTER shared_parts EXCLUDE REGEX "\\.a$")
+if(absl_archives AND NOT shared_parts AND NOT FANMILL_SANITIZE)
   add_subdirectory(build-aux/library)
-  fanmill_package(libfanmill-dev cppzmq libabsl libarchive libfmt libprotobuf libspdlog libzstd nlohmann-json3)
+  fanmill_package(libfanmill-dev cppzmq libabsl libarchive libdeflate libfmt libprotobuf libspdlog libutf8proc
+                  libzstd nlohmann-json3)
 else()
-  message(STATUS "libfanmill.a is left out: it needs static libraries of Abseil, zstd and libarchive, and no sanitizer")
+  message(STATUS "libfanmill.a is left out: it needs static libraries of Abseil and the other parts, and no sanitizer")
 endif()
 set(CPACK_DEBIAN_LIBFANMILL-DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_LIBFANMILL-DEV_PACKAGE_DEPENDS libzmq3-dev)

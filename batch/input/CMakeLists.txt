@@ -3,7 +3,7 @@ add_library(fanmill_readers STATIC first_rows.cc joblog_reader.cc json_text.cc j
             line_reader.cc row_parser.cc similar_names.cc table_header.cc table_source.cc
             text_check.cc tool_value.cc)
 target_link_libraries(fanmill_readers PUBLIC fanmill_os absl::statusor
-                      PRIVATE fanmill_command nlohmann_json::nlohmann_json)
+                      PRIVATE fanmill_command fanmill_libutf8proc nlohmann_json::nlohmann_json)
 
 add_library(fanmill_batch_input STATIC array_range.cc block_source.cc dry_run.cc grouped_source.cc
             list_source.cc names.cc open_source.cc read_check.cc run_times.cc task_source.cc task_values.cc)

@@ -191,9 +191,7 @@ absl::StatusOr<Got> BlockSource::FindFormat(Instant deadline) {
 }
 
 bool BlockSource::IsLeadingLine(std::string_view line) const {
-  if (offset_ == 0 && input_rules_ >= InputRules::kFourth && line.starts_with(kByteOrderMark)) {
-    line.remove_prefix(kByteOrderMark.size());
-  }
+  if (offset_ == 0 && input_rules_ >= InputRules::kFourth) line = WithoutByteOrderMark(line);
   // Excel's line for the separator stands before the header.
   const bool names_separator = offset_ == 0 && !cutter_.rules().separators.empty() &&
                                line.starts_with("sep=") && line.size() <= sizeof "sep=;\r\n" - 1;

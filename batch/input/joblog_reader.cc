@@ -81,7 +81,7 @@ class JoblogLines {
 
   absl::Status Take(std::string_view text, bool has_end) {
     ++lines_;
-    if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+    text = WithoutByteOrderMark(text);
     const absl::string_view line(text.data(), text.size());
     if (absl::StripAsciiWhitespace(line).empty()) return absl::OkStatus();
     has_text_ = true;

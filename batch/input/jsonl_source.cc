@@ -17,9 +17,7 @@ constexpr Duration kLookAgain = Seconds(1);
 // Files that were joined may have a byte order mark in any line (RFC 8259, 8.1).
 std::string_view Stripped(std::string_view line, InputRules rules) {
   constexpr std::string_view kSpace = " \t\r";
-  if (rules != InputRules::kFirst && line.starts_with(kByteOrderMark)) {
-    line.remove_prefix(kByteOrderMark.size());
-  }
+  if (rules != InputRules::kFirst) line = WithoutByteOrderMark(line);
   const size_t begin = line.find_first_not_of(kSpace);
   if (begin == std::string_view::npos) return {};
   return line.substr(begin, line.find_last_not_of(kSpace) + 1 - begin);

@@ -115,7 +115,7 @@ absl::StatusOr<Got> LineReader::Take(size_t end, size_t next, std::string_view& 
   if (rules_ != InputRules::kFirst) {
     line_end_ = end_mark_ == '\r' ? "\r" : has_return ? "\r\n" : "\n";
   }
-  if (is_first && line.starts_with(kByteOrderMark)) line.remove_prefix(kByteOrderMark.size());
+  if (is_first) line = WithoutByteOrderMark(line);
   return Got::kOne;
 }
 

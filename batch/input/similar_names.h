@@ -13,7 +13,7 @@ namespace fanmill::cli {
 // or a character of its own (Unicode's NFC and NFD), and a blank may be a no-break space.
 bool LooksLike(std::string_view text, std::string_view name);
 
-// The same, but for blanks around both, and for the case of Latin, Greek and Cyrillic letters.
+// The same, but for blanks around both, and for the case of letters.
 bool LooksLikeInAnyCase(std::string_view text, std::string_view name);
 
 // Whether they are the same but for blanks and the case of ASCII letters.

@@ -41,8 +41,7 @@ absl::StatusOr<Got> TableSource::Next(Duration timeout, std::vector<std::string_
       return Got::kEnd;
     }
     // By the first rules, only a table has none of it.
-    if (lines_.lines() == 1 && line.starts_with(kByteOrderMark))
-      line.remove_prefix(kByteOrderMark.size());
+    if (lines_.lines() == 1) line = WithoutByteOrderMark(line);
     if (TakeSeparator(line)) continue;
     if (!row_.is_open()) row_line_ = lines_.lines();
     if (absl::Status taken = row_.TakeLine(line, lines_.line_end()); !taken.ok()) {

@@ -17,6 +17,7 @@
 #include "batch/options/own_command.h"
 #include "batch/options/software.h"
 #include "lib/command/template.h"
+#include "lib/core/byte_order_mark.h"
 #include "lib/core/handlers.h"
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
@@ -47,7 +48,7 @@ absl::Status ReadIgnoreFile(const std::string& folder, v1::Files& files) {
   const std::string text(std::istreambuf_iterator<char>(file), {});
   if (text.find('\0') != std::string::npos) return OfOption(kIgnoreFile, "save it as UTF-8");
   for (absl::string_view line :
-       absl::StrSplit(absl::StripPrefix(text, "\xEF\xBB\xBF"), absl::ByAnyChar("\r\n"))) {
+       absl::StrSplit(std::string(WithoutByteOrderMark(text)), absl::ByAnyChar("\r\n"))) {
     line = absl::StripAsciiWhitespace(line);
     if (line.empty() || line[0] == '#') continue;
     if (line[0] == '!') {

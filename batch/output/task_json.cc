@@ -20,17 +20,6 @@ std::string Dump(const Json& json) {
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-// How many of the last bytes begin a UTF-8 character that goes on after them.
-size_t CutCharacterBytes(std::string_view text) {
-  for (size_t back = 1; back < kUtf8CharacterBytesMax && back <= text.size(); ++back) {
-    const unsigned char byte = static_cast<unsigned char>(text[text.size() - back]);
-    if ((byte & 0xc0) == 0x80) continue;
-    const size_t bytes = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1;
-    return bytes > back ? back : 0;
-  }
-  return 0;
-}
-
 Json ValuesJson(const std::string& payload, const TaskWords& words) {
   std::vector<std::string> values = words.ValuesOf(payload);
   if (words.names.empty() || words.names.size() < values.size()) return Json(std::move(values));

@@ -14,7 +14,7 @@ add_custom_command(OUTPUT libfanmill.a DEPENDS fanmill_api ${parts} VERBATIM
   COMMAND ${CMAKE_LINKER} -r --force-group-allocation --unique=.data.rel* -o all.o
           --whole-archive $<TARGET_FILE:fanmill_api> --no-whole-archive
           --start-group ${parts} ${absl_archives} ${fanmill_zstd_library}
-          ${fanmill_libarchive_library} --end-group
+          ${fanmill_libarchive_library} ${fanmill_libdeflate_library} ${fanmill_libutf8proc_library} --end-group
   # objcopy hides GCC's "unique" symbols only after they have become weak.
   COMMAND sh -c "'${CMAKE_NM}' -P all.o | sed -n 's/^/-W/; s/ u .*//p' >unique"
   COMMAND ${CMAKE_OBJCOPY} @unique all.o

@@ -18,6 +18,7 @@
 #include "lib/core/duration_text.h"
 #include "lib/core/printable.h"
 #include "lib/core/revisions.h"
+#include "lib/os/local_time.h"
 #include "monitor/dashboard/batch_notes.h"
 
 namespace fanmill::cli {
@@ -145,12 +146,7 @@ std::string NotesBelow(const client::BatchStatus& status, bool is_alone) {
 
 }  // namespace
 
-std::string CalendarTime(std::time_t time) {
-  std::tm local = {};
-  char text[32] = {};
-  if (localtime_r(&time, &local) != nullptr) std::strftime(text, sizeof text, "%F %T", &local);
-  return text;
-}
+std::string CalendarTime(std::time_t time) { return LocalTimeText(time, "%F %T"); }
 
 std::string StateOf(const pb::Member& member) {
   if (member.gone()) return "gone";

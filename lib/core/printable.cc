@@ -1,5 +1,7 @@
 #include "lib/core/printable.h"
 
+#include <utf8proc.h>
+
 #include <cstdint>
 
 namespace fanmill {
@@ -10,23 +12,12 @@ struct Character {
   uint32_t code_point;
 };
 
-bool IsContinuation(char byte) { return (static_cast<unsigned char>(byte) & 0xc0) == 0x80; }
-
 // REQUIRES: not empty.
 Character Next(std::string_view text) {
-  const unsigned char lead = static_cast<unsigned char>(text[0]);
-  if (lead < 0x80) return {1, lead};
-  const size_t bytes = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-  if (lead < 0xc2 || lead > 0xf4 || text.size() < bytes) return {0, 0};
-  uint32_t code_point = lead & (0x7f >> bytes);
-  for (size_t i = 1; i < bytes; ++i) {
-    if (!IsContinuation(text[i])) return {0, 0};
-    code_point = code_point << 6 | (static_cast<unsigned char>(text[i]) & 0x3f);
-  }
-  const bool overlong = (bytes == 3 && code_point < 0x800) || (bytes == 4 && code_point < 0x10000);
-  const bool surrogate = code_point >= 0xd800 && code_point < 0xe000;
-  if (overlong || surrogate || code_point > 0x10ffff) return {0, 0};
-  return {bytes, code_point};
+  int32_t code_point = 0;
+  const ptrdiff_t bytes = utf8proc_iterate(reinterpret_cast<const uint8_t*>(text.data()),
+                                           std::ssize(text), &code_point);
+  return {bytes < 0 ? 0 : static_cast<size_t>(bytes), static_cast<uint32_t>(code_point)};
 }
 
 bool IsHarmless(uint32_t c) {
@@ -79,6 +70,14 @@ bool IsUtf8(std::string_view text) {
     text.remove_prefix(bytes);
   }
   return true;
+}
+
+size_t CutCharacterBytes(std::string_view text) {
+  for (size_t back = 1; back < kUtf8CharacterBytesMax && back <= text.size(); ++back) {
+    const size_t bytes = utf8proc_utf8class[static_cast<uint8_t>(text[text.size() - back])];
+    if (bytes > 0) return bytes > back ? back : 0;
+  }
+  return 0;
 }
 
 }  // namespace fanmill

@@ -20,6 +20,9 @@ std::string Printable(std::string_view text, size_t bytes_max);
 // Whether all of it is UTF-8, as a protobuf string must be.
 bool IsUtf8(std::string_view text);
 
+// Returns how many of the last bytes begin a character that goes on after them.
+size_t CutCharacterBytes(std::string_view text);
+
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_CORE_PRINTABLE_H_

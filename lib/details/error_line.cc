@@ -8,6 +8,7 @@
 #include "lib/command/values.h"
 #include "lib/core/handlers.h"
 #include "lib/core/limits.h"
+#include "lib/core/printable.h"
 
 namespace fanmill {
 namespace {
@@ -61,13 +62,9 @@ const OwnValue* OwnValueAt(std::string_view line, size_t at, const std::vector<O
   return longest;
 }
 
-// Ends the line before `next`, but not inside a UTF-8 character.
-std::string CutBefore(std::string marked, char next) {
-  const auto continues = [](char c) { return (static_cast<unsigned char>(c) & 0xc0) == 0x80; };
-  for (int back = 0; back < 3 && continues(next) && (marked.back() & 0x80) != 0; ++back) {
-    next = marked.back();
-    marked.pop_back();
-  }
+// Ends the line, but not inside a UTF-8 character.
+std::string CutLine(std::string marked) {
+  marked.resize(marked.size() - CutCharacterBytes(marked));
   return marked.append(kCutSign);
 }
 
@@ -103,7 +100,7 @@ std::string MarkErrorLine(std::string_view err, const std::vector<OwnValue>& val
   for (size_t at = 0; at < line.size();) {
     const OwnValue* value = OwnValueAt(line, at, values);
     if (value == nullptr) {
-      if (text_bytes++ == kLineTextBytesMax) return CutBefore(std::move(marked), line[at]);
+      if (text_bytes++ == kLineTextBytesMax) return CutLine(std::move(marked));
       marked += line[at++];
       continue;
     }

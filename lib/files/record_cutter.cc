@@ -26,7 +26,7 @@ size_t FindEndOfBases(std::string_view lines) {
 
 // Returns the text without a byte order mark and blank lines at its start.
 std::string_view FromFirstTitle(std::string_view text) {
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  text = WithoutByteOrderMark(text);
   const size_t first = text.find_first_not_of(" \t\r\n");
   return first == text.npos ? "" : text.substr(text.rfind('\n', first) + 1);  // npos + 1: all
 }
@@ -188,8 +188,7 @@ size_t RecordCutter::NextReadEnd(std::string_view text) {
 }
 
 size_t RecordCutter::NextRowEnd(std::string_view text) {
-  const bool has_mark = text.substr(last_end_).starts_with(kByteOrderMark);
-  const size_t first_cell = last_end_ + (has_mark ? kByteOrderMark.size() : 0);
+  const size_t first_cell = text.size() - WithoutByteOrderMark(text.substr(last_end_)).size();
   bool is_quoted = is_quoted_;
   bool may_open = may_open_;
   for (size_t at = scanned_; at < text.size(); ++at) {

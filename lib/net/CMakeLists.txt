@@ -1,6 +1,7 @@
 # Addresses, ports and key files, which need no ZeroMQ socket.
 add_library(fanmill_address STATIC address.cc door.cc free_ports.cc key_file.cc keys.cc people.cc ticket.cc)
-target_link_libraries(fanmill_address PUBLIC fanmill_os PkgConfig::fanmill_zmq absl::statusor)
+target_link_libraries(fanmill_address PUBLIC fanmill_os PkgConfig::fanmill_zmq absl::statusor
+                      PRIVATE absl::time)
 
 # The network around the pure nodes: the loop, sockets, keys, and the network inside one process.
 set_source_files_properties(pace.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # for <linux/tcp.h>

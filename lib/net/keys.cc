@@ -17,7 +17,7 @@ namespace {
 
 absl::StatusOr<KeyPair> ParseKey(const std::string& path, std::string_view text) {
   // Editors on Windows add these.
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  text = WithoutByteOrderMark(text);
   if (text.ends_with('\n')) text.remove_suffix(1);
   if (text.ends_with('\r')) text.remove_suffix(1);
   const auto no_key = [&path] {
@@ -54,6 +54,9 @@ absl::StatusOr<KeyPair> LoadKeyFile(const std::string& path) {
   if (absl::Status is_path = CheckNoTicketText(path); !is_path.ok()) return is_path;
   const absl::StatusOr<std::string> text = ReadKeyText(path);
   if (!text.ok()) return text.status();
+  if (text->find('\0') != std::string::npos)
+    return UnusableKeyFile(path, "it contains a NUL byte",
+                           "if it is UTF-16, convert it with iconv");
   if (!LooksLikeTicket(*text)) return ParseKey(path, *text);
   absl::StatusOr<KeyPair> key = ParseTicket(*text);
   if (key.ok()) return key;

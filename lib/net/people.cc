@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <ctime>
 #include <filesystem>
 #include <set>
 
@@ -14,6 +13,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
 #include "lib/core/printable.h"
 #include "lib/net/ticket.h"
 #include "lib/os/file.h"
@@ -36,12 +37,7 @@ bool IsInvitationDate(std::string text) {
   return text == "0000-00-00";
 }
 
-std::string TodayInUtc() {
-  const std::time_t now = std::time(nullptr);
-  std::tm parts = {};
-  char text[32];
-  return {text, std::strftime(text, sizeof text, "%F", gmtime_r(&now, &parts))};
-}
+std::string TodayInUtc() { return absl::FormatTime("%F", absl::Now(), absl::UTCTimeZone()); }
 
 std::optional<Invitation> ParseInvitation(const std::vector<std::string>& words, size_t line) {
   if (words.size() != 5 || (words[3] != "valid" && words[3] != "trusted" && words[3] != "revoked"))

@@ -33,10 +33,6 @@ enum TicketWord : size_t {
   kTicketWords
 };
 
-bool HasUtf16Mark(std::string_view text) {
-  return text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
-}
-
 absl::Status BadTicket(const char* why) {
   return absl::InvalidArgumentError(
       absl::StrCat(why, "; copy the whole line that fanmill invite has printed"));
@@ -75,9 +71,7 @@ std::string TicketText(const KeyPair& key) {
 }
 
 bool LooksLikeTicket(std::string_view text) {
-  std::string narrow = WithoutQuoteMarks(text);
-  std::erase(narrow, '\0');  // for UTF-16
-  return narrow.find(kTicketMark) != std::string::npos;
+  return WithoutQuoteMarks(text).find(kTicketMark) != std::string::npos;
 }
 
 absl::Status CheckNoTicketText(std::string_view words) {
@@ -88,7 +82,6 @@ absl::Status CheckNoTicketText(std::string_view words) {
 }
 
 absl::StatusOr<KeyPair> ParseTicket(std::string_view text) {
-  if (HasUtf16Mark(text)) return absl::InvalidArgumentError("it is UTF-16 text; save it as UTF-8");
   const absl::StatusOr<std::vector<std::string>> found = FindTicketWords(text);
   if (!found.ok()) return found.status();
   const std::vector<std::string>& words = *found;
@@ -115,7 +108,7 @@ absl::StatusOr<KeyPair> ParseTicket(std::string_view text) {
 
 // Mail programs wrap lines, and turn blanks into no-break spaces.
 std::vector<std::string> WordsOfLine(std::string_view text) {
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  text = WithoutByteOrderMark(text);
   const std::string plain = absl::StrReplaceAll(std::string(text), {{"\xc2\xa0", " "}});
   return absl::StrSplit(plain, absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty());
 }

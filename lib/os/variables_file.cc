@@ -165,7 +165,7 @@ absl::StatusOr<std::vector<std::string>> ParseVariables(std::string_view text,
   std::vector<std::string> entries;
   for (int number = 1; !text.empty(); ++number) {
     // Files that were joined have a byte order mark each.
-    if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+    text = WithoutByteOrderMark(text);
     const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
     if (const absl::Status added = AddVariableOfLine(line, entries); !added.ok()) {
       return absl::InvalidArgumentError(absl::StrCat(path, ":", number, ": ", added.message()));

@@ -9,7 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
+#include "lib/core/byte_order_mark.h"
 #include "lib/os/stamp.h"
 
 namespace fanmill {
@@ -20,12 +20,12 @@ constexpr uint64_t kProfileBytesMax = 16 << 20;
 // The values by the section and the key. An indented key below an empty one is "OUTER.INNER".
 using IniValues = std::map<std::pair<std::string, std::string>, std::string>;
 
-IniValues ParseIni(absl::string_view text) {
+// inih cuts the name of a section at 49 bytes, and joins equally indented keys.
+IniValues ParseIni(std::string_view text) {
   IniValues values;
   std::string section;
   std::string outer;
-  absl::ConsumePrefix(&text, "\xef\xbb\xbf");
-  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+  for (absl::string_view line : absl::StrSplit(std::string(WithoutByteOrderMark(text)), '\n')) {
     const bool is_indented = absl::StartsWith(line, " ") || absl::StartsWith(line, "\t");
     for (const char* comment : {" #", "\t#", " ;", "\t;"})
       line = line.substr(0, line.find(comment));

@@ -13,6 +13,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "lib/core/byte_order_mark.h"
 #include "lib/files/paths.h"
 #include "lib/software/environment.h"
 
@@ -173,7 +174,7 @@ class Editables {
     std::vector<std::string> lines = absl::StrSplit(ReadStart(file.source), '\n');
     for (std::string& line : lines) {
       const std::string entry(
-          absl::StripPrefix(absl::StripTrailingAsciiWhitespace(line), "\xef\xbb\xbf"));
+          WithoutByteOrderMark(std::string(absl::StripTrailingAsciiWhitespace(line))));
       if (entry.starts_with("import") && !is_first_format_) RewriteCode(BaseName(file.name), line);
       const std::string path = RealPath(std::filesystem::path(site) / entry);
       if (entry.empty() || path.empty() || IsWithin(path, folder_)) continue;

@@ -22,7 +22,6 @@
 #include "lib/journal/disk.h"
 #include "lib/os/file.h"
 #include "lib/os/process.h"
-#include "lib/transfer/crc32.h"
 #include "lib/transfer/pieces.h"
 
 namespace fanmill {

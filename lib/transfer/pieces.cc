@@ -1,5 +1,6 @@
 #include "lib/transfer/pieces.h"
 
+#include <libdeflate.h>
 #include <nettle/sha2.h>
 #include <nettle/version.h>
 #include <zstd.h>
@@ -9,7 +10,6 @@
 #include <utility>
 
 #include "lib/os/process.h"
-#include "lib/transfer/crc32.h"
 
 namespace fanmill {
 namespace {
@@ -52,6 +52,8 @@ bool SeemsRandom(std::string_view bytes) {
 
 }  // namespace
 
+uint32_t Crc32(std::string_view bytes) { return libdeflate_crc32(0, bytes.data(), bytes.size()); }
+
 std::string Sha256(std::string_view bytes) {
   sha256_ctx context;
   sha256_init(&context);
@@ -67,7 +69,6 @@ std::string Sha256(std::string_view bytes) {
 }
 
 std::string QuickName(std::string_view bytes) {
-  if (!IsCrc32Fast()) return Sha256(bytes);
   return std::string(kSummedMark) + LittleEndian(RandomId(), 8) + LittleEndian(RandomId(), 8) +
          LittleEndian(Crc32(bytes), 4);
 }

@@ -21,6 +21,9 @@ std::optional<std::string> UnpackPiece(pb::Piece piece, std::string_view name, s
 // Returns the plain bytes, or nullopt unless they have the piece's own name.
 std::optional<std::string> UnpackPiece(pb::Piece piece, size_t size_max = kPieceBytesMax);
 
+// The CRC-32 of zlib, which is the only fast checksum that every Python has. R225
+uint32_t Crc32(std::string_view bytes);
+
 }  // namespace fanmill
 
 #endif  // FANMILL_LIB_TRANSFER_PIECES_H_

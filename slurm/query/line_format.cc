@@ -24,8 +24,7 @@ absl::Status UnknownField(const std::string& field, const std::string& letters) 
 
 void CutCell(size_t bytes, std::string& text) {
   if (text.size() <= bytes) return;
-  while (bytes > 0 && (static_cast<unsigned char>(text[bytes]) & 0xC0) == 0x80) --bytes;
-  text.resize(bytes);
+  text.resize(bytes - CutCharacterBytes({text.data(), bytes}));
 }
 
 void AppendCell(const std::string& text, size_t width, bool is_right, std::string& line) {

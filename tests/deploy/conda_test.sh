@@ -11,7 +11,7 @@ command -v micromamba >/dev/null || { echo "skipped: micromamba is not installed
 # docs/INSTALL.md names the same packages.
 [ -d "$work/env" ] || micromamba create -q -y -p "$work/env" -c conda-forge gxx_linux-64 \
   sysroot_linux-64=2.28 cmake ninja pkg-config libprotobuf libabseil 'spdlog>=1.15' cli11 \
-  nlohmann_json libsqlite zeromq cppzmq libmicrohttpd nettle zstd libarchive tomlplusplus
+  nlohmann_json libsqlite zeromq cppzmq libmicrohttpd nettle zstd libarchive libdeflate libutf8proc tomlplusplus
 in_env() { micromamba run -p "$work/env" "$@"; }
 # Without optimisation, the build takes half as long.
 in_env cmake -S "$root" -B "$work" -G Ninja -DFANMILL_BUILD_TESTS=OFF -DFANMILL_BUILD_BENCH=OFF \

@@ -14,7 +14,6 @@
 #include "archive/verify/prove.h"
 #include "lib/journal/crc32c.h"
 #include "lib/journal/row_store.h"
-#include "lib/transfer/crc32.h"
 #include "lib/transfer/pieces.h"
 #include "tests/os/temp_dir.h"
 #include "tests/verify/journals.h"
@@ -411,7 +410,7 @@ TEST(SummedPieces, RejectOtherBytes) {  // R225
   const std::string bytes(1000, 'a');
   const std::string name = QuickName(bytes);
   EXPECT_EQ(name.size(), kPieceNameBytes);
-  EXPECT_EQ(name != QuickName(bytes), IsCrc32Fast());
+  EXPECT_NE(name, QuickName(bytes));
   EXPECT_EQ(UnpackPiece(PackPiece(name, bytes)), bytes);
   EXPECT_EQ(UnpackPiece(PackPiece(name, bytes.substr(1) + "b")), std::nullopt);
 }
