@@ -29,7 +29,6 @@
 namespace fanmill::cli {
 namespace {
 
-constexpr uint64_t kUnreportedBytesMax = 1 << 20;
 constexpr uint64_t kFetchedValueBytesMax = 1 << 20;
 constexpr size_t kFetchedResultsMax = 256;
 constexpr Duration kDeliverAgainAfter = Seconds(1);
@@ -234,12 +233,9 @@ absl::Status ReturnedFiles::Conclude(Arrival& arrival, client::Result& result) {
     RETURN_IF_ERROR(Note(FileError(FileFault::kStore, why), arrival));
   }
   is_left_in_store_ = is_left_in_store_ || arrival.is_unwritten;
-  // The store has no piece of inline bytes.
-  if (arrival.is_unwritten || arrival.is_snapshot || bytes <= kInlineContentBytesMax)
-    return absl::OkStatus();
-  const absl::Status noted = store_->NoteDelivered(result.task, arrival.attachment->files());
-  unreported_bytes_ += bytes;
-  if (unreported_bytes_ >= kUnreportedBytesMax) Report();
+  if (arrival.is_unwritten || arrival.is_snapshot) return absl::OkStatus();
+  const absl::Status noted = store_->NoteDelivered(result.task, bytes, arrival.attachment->files());
+  if (store_->IsReportDue()) Report();
   return Note(noted, arrival);
 }
 
@@ -322,7 +318,6 @@ absl::Status ReturnedFiles::Note(const absl::Status& status, Arrival& arrival) {
 bool ReturnedFiles::Report() {
   if (!store_.has_value()) return true;
   const TimedWait wait(&ThreadWaits::other);
-  unreported_bytes_ = 0;
   if (const absl::Status synced = target_ ? target_->Sync() : absl::OkStatus(); !synced.ok()) {
     has_failed_ = is_left_in_store_ = true;
     store_->ForgetNoted();

@@ -111,7 +111,6 @@ class ReturnedFiles {
   std::optional<Prefetcher> ahead_;
   std::optional<TransferLine> line_;
   uint32_t batch_ = 0;
-  uint64_t unreported_bytes_ = 0;
   bool is_quiet_ = false;  // The same errors were printed before.
   bool is_left_in_store_ = false;
   std::atomic<bool> has_conflict_ = false;

@@ -20,8 +20,7 @@
 namespace fanmill::cli {
 namespace {
 
-constexpr Duration kGroupWait = UploadGroup::kWaitMin;
-constexpr size_t kShipmentsPerTask = 2;
+constexpr Duration kGroupWait = client::TaskUploads::kWaitMin;
 constexpr uint64_t kUnnamedTaskBytesMax = 1 << 20;
 constexpr size_t kUnlistedTasksMax = 16'384;
 constexpr Duration kUnlistedWait = Millis(100);
@@ -64,6 +63,12 @@ absl::Status NameLargest(const Parcel& parcel, const pb::Spec& spec, const absl:
   return {why.code(), absl::StrCat("cannot send ", PathText(path), ": ", why.message())};
 }
 
+void RefuseFiles(client::TaskUploads::Task& task, const absl::Status& why) {
+  task.files = {};
+  task.attachment.clear_files();
+  task.attachment.set_error(std::string(why.message().substr(0, kAttachmentBytesMax / 2)));
+}
+
 }  // namespace
 
 absl::Status HashCommonFiles(const std::vector<std::string>& paths, pb::Spec& spec, Parcel& parcel,
@@ -101,14 +106,14 @@ absl::Status FileSender::SendSoftware(Parcel software) {
     absl::Status sent = store_.Connect();
     if (sent.ok())
       sent = NameLargest(RemoteTools(), spec_,
-                         Upload({&tools, 1}, TransferLine::Work::kSendingSoftware));
+                         Upload({&tools, 1}, TransferLine::Work::kSendingSoftware).status());
     if (!sent.ok()) return sent;
   }
   if (!spec_.software().has_files()) return absl::OkStatus();
   absl::Status sent = store_.Connect();
   if (sent.ok() && software.items().empty()) sent = NameList(spec_.software().files(), software);
   const Shipment shipment{pb::Hold::COMMON, 0, &software};
-  if (sent.ok()) sent = Upload({&shipment, 1}, TransferLine::Work::kSendingSoftware);
+  if (sent.ok()) sent = Upload({&shipment, 1}, TransferLine::Work::kSendingSoftware).status();
   if (!absl::IsResourceExhausted(sent)) return sent;
   return {sent.code(), absl::StrCat("cannot send the software ", PathText(SoftwareOf(spec_)), ": ",
                                     sent.message())};
@@ -117,7 +122,7 @@ absl::Status FileSender::SendSoftware(Parcel software) {
 absl::Status FileSender::SendCommon(const Parcel& common) {
   const Shipment shipment{pb::Hold::COMMON, 0, &common};
   absl::Status sent = store_.Connect();
-  if (sent.ok()) sent = NameLargest(common, spec_, Upload({&shipment, 1}));
+  if (sent.ok()) sent = NameLargest(common, spec_, Upload({&shipment, 1}).status());
   return sent;
 }
 
@@ -137,7 +142,7 @@ absl::Status FileSender::AddAll(TaskSource& source, const std::function<bool()>&
   }
   for (TaskSource::Task next; !interrupted();) {
     const absl::StatusOr<Got> got =
-        source.Next(std::clamp(group_.due() - Now(), Duration{0}, kGroupWait), next);
+        source.Next(std::clamp(uploads_.due() - Now(), Duration{0}, kGroupWait), next);
     if (!got.ok()) return got.status();
     if (*got == Got::kEnd && interrupted()) break;
     if (*got == Got::kEnd) return Flush();
@@ -155,10 +160,9 @@ absl::Status FileSender::AddAll(TaskSource& source, const std::function<bool()>&
 }
 
 absl::Status FileSender::Add(Task task) {
-  Waiting waiting{std::move(task)};
-  if (std::optional<std::string>& block = waiting.task.block; block.has_value()) {
-    *waiting.attachment.mutable_block() =
-        waiting.rest.AddBytes(*std::exchange(block, std::nullopt));
+  Waiting waiting{std::move(task.payload), task.cost, task.number};
+  if (task.block.has_value()) {
+    *waiting.attachment.mutable_block() = waiting.rest.AddBytes(*std::move(task.block));
   } else if (spec_.files().has_remote()) {
     if (unlisted_.empty()) list_at_ = Now() + kUnlistedWait;
     unlisted_.push_back(std::move(waiting));
@@ -166,27 +170,28 @@ absl::Status FileSender::Add(Task task) {
                                                                     : EnqueueUnlisted();
   }
   if (absl::Status hashed = HashOwnFiles(waiting); !hashed.ok()) return hashed;
-  return Enqueue(std::move(waiting));
+  return uploads_.Add(writer_, std::move(waiting));
 }
 
 absl::Status FileSender::AddAgain(Task task, const std::string& attachment, bool resends) {
-  Waiting waiting{std::move(task), ParseAttachment(attachment).value_or(pb::Attachment())};
+  Waiting waiting{std::move(task.payload), task.cost, task.number,
+                  ParseAttachment(attachment).value_or(pb::Attachment())};
   const pb::Attachment& had = waiting.attachment;
-  waiting.reads_again = resends || !had.error().empty();
-  unnamed_bytes_ += waiting.task.payload.size() + had.files().size();
-  unnamed_.push_back(std::move(waiting));
+  const bool reads_again = resends || !had.error().empty();
+  unnamed_bytes_ += waiting.payload.size() + had.files().size();
+  unnamed_.emplace_back(std::move(waiting), reads_again);
   const bool is_due =
-      unnamed_.size() >= UploadGroup::kTasksMax || unnamed_bytes_ >= kUnnamedTaskBytesMax;
+      unnamed_.size() >= client::TaskUploads::kTasksMax || unnamed_bytes_ >= kUnnamedTaskBytesMax;
   return is_due ? EnqueueUnnamed() : absl::OkStatus();
 }
 
 absl::Status FileSender::AddHashed(Task task, const absl::StatusOr<pb::Content>& list,
                                    Parcel files) {
-  Waiting waiting{std::move(task), {}, std::move(files)};
-  waiting.attachment.set_lineage(waiting.task.lineage);
-  if (!list.ok()) waiting.Refuse(list.status());
+  Waiting waiting{std::move(task.payload), task.cost, task.number, {}, std::move(files)};
+  waiting.attachment.set_lineage(task.lineage);
+  if (!list.ok()) RefuseFiles(waiting, list.status());
   if (list.ok() && list->size() > 0) *waiting.attachment.mutable_files() = *list;
-  return Enqueue(std::move(waiting));
+  return uploads_.Add(writer_, std::move(waiting));
 }
 
 absl::Status FileSender::EnqueueUnlisted() {
@@ -194,9 +199,8 @@ absl::Status FileSender::EnqueueUnlisted() {
   const auto expand = [this](const auto& words, ValuesAre values_are) {
     std::vector<std::string> all;
     for (const Waiting& each : unlisted_)
-      std::ranges::move(
-          ExpandPaths(words, recipe_, each.task.payload, each.task.number, values_are),
-          std::back_inserter(all));
+      std::ranges::move(ExpandPaths(words, recipe_, each.payload, each.number, values_are),
+                        std::back_inserter(all));
     return all;
   };
   const pb::Files& files = spec_.files();
@@ -206,25 +210,25 @@ absl::Status FileSender::EnqueueUnlisted() {
   if (status.ok()) status = lister.Foresee(expand(files.sent(), ValuesAre::kPaths), store_.watch());
   for (Waiting& waiting : std::exchange(unlisted_, {})) {
     if (status.ok()) status = HashOwnFiles(waiting);
-    if (status.ok()) status = Enqueue(std::move(waiting));
+    if (status.ok()) status = uploads_.Add(writer_, std::move(waiting));
   }
   return status;
 }
 
 absl::Status FileSender::EnqueueUnnamed() {
-  std::vector<Waiting> tasks = std::exchange(unnamed_, {});
+  auto tasks = std::exchange(unnamed_, {});
   unnamed_bytes_ = 0;
   std::vector<Stored> contents;
   std::vector<Stored> lists;
-  for (Waiting& each : tasks) {
+  for (auto& [each, reads_again] : tasks) {
     contents.emplace_back(each.attachment.block(), &each.rest);
     contents.emplace_back(each.attachment.value(), &each.rest);
-    if (!each.reads_again) lists.emplace_back(each.attachment.files(), &each.files);
+    if (!reads_again) lists.emplace_back(each.attachment.files(), &each.files);
   }
   RETURN_IF_ERROR(Name(std::move(contents), lists));
-  for (Waiting& each : tasks) {
-    if (each.reads_again) RETURN_IF_ERROR(HashOwnFiles(each));
-    RETURN_IF_ERROR(Enqueue(std::move(each)));
+  for (auto& [each, reads_again] : tasks) {
+    if (reads_again) RETURN_IF_ERROR(HashOwnFiles(each));
+    RETURN_IF_ERROR(uploads_.Add(writer_, std::move(each)));
   }
   return absl::OkStatus();
 }
@@ -233,12 +237,12 @@ absl::Status FileSender::EnqueueUnnamed() {
 absl::Status FileSender::HashOwnFiles(Waiting& waiting) {
   if (spec_.files().sent().empty()) return absl::OkStatus();
   const TimedWait wait(&ThreadWaits::other);
-  const Task& task = waiting.task;
   waiting.files = {};
   waiting.attachment.clear_error();
-  absl::StatusOr<pb::FileList> list = lister_->List(
-      ExpandPaths(spec_.files().sent(), recipe_, task.payload, task.number, ValuesAre::kPaths),
-      store_.watch());
+  absl::StatusOr<pb::FileList> list =
+      lister_->List(ExpandPaths(spec_.files().sent(), recipe_, waiting.payload, waiting.number,
+                                ValuesAre::kPaths),
+                    store_.watch());
   absl::Status hashed = list.status();
   if (hashed.ok()) {
     NoteIfLarge(*list);
@@ -249,75 +253,37 @@ absl::Status FileSender::HashOwnFiles(Waiting& waiting) {
   if (hashed.ok())
     *waiting.attachment.mutable_files() = waiting.files.AddBytes(list->SerializeAsString());
   if (!absl::IsInvalidArgument(hashed)) return hashed;
-  waiting.Refuse(hashed);
+  RefuseFiles(waiting, hashed);
   return absl::OkStatus();
-}
-
-absl::Status FileSender::Enqueue(Waiting waiting) {
-  const uint64_t in_memory =
-      waiting.rest.bytes() + waiting.task.payload.size() + waiting.attachment.files().size();
-  if (group_.IsLarge(waiting.files.bytes() + in_memory)) RETURN_IF_ERROR(SendWaiting());
-  group_.Add(Now(), waiting.files.bytes(), in_memory);
-  waiting_.push_back(std::move(waiting));
-  return Now() >= group_.due() ? SendWaiting() : absl::OkStatus();
 }
 
 absl::Status FileSender::Flush() {
   RETURN_IF_ERROR(EnqueueUnlisted());
   RETURN_IF_ERROR(EnqueueUnnamed());
-  return SendWaiting();
-}
-
-// The first tasks of a group start while the files of the others travel.
-absl::Status FileSender::SendWaiting() {
-  std::vector<Waiting> tasks = std::exchange(waiting_, {});
-  group_.Clear();
-  size_t next = 0;
-  absl::Status appended;
-  const absl::Status together = Send(tasks, [&](size_t shipments) {
-    const TimedWait wait(&ThreadWaits::ignored);
-    while (appended.ok() && next < shipments / kShipmentsPerTask) appended = Append(tasks[next++]);
-    if (appended.ok()) appended = writer_.Flush();
-    return appended;
-  });
-  RETURN_IF_ERROR(appended);
-  const bool has_changed = FaultOf(together) == FileFault::kChanged;
-  if (!has_changed && !absl::IsResourceExhausted(together)) RETURN_IF_ERROR(together);
-  for (; next < tasks.size(); ++next) {
-    if (!together.ok()) RETURN_IF_ERROR(SendAlone(tasks[next], has_changed));
-    RETURN_IF_ERROR(Append(tasks[next]));
-  }
+  RETURN_IF_ERROR(uploads_.Flush(writer_));
   return writer_.Flush();
 }
 
-absl::Status FileSender::Append(const Waiting& waiting) {
-  return writer_.Add(waiting.task.payload, waiting.task.cost,
-                     waiting.attachment.SerializeAsString());
-}
-
 // A task whose own files keep changing, or can never fit, carries the reason instead.
-absl::Status FileSender::SendAlone(Waiting& waiting, bool may_have_changed) {
-  absl::Status sent = may_have_changed ? HashOwnFiles(waiting) : absl::OkStatus();
-  if (sent.ok()) sent = Send({&waiting, 1});
+absl::Status FileSender::SendAlone(Waiting& waiting, const absl::Status& why,
+                                   client::TaskUploads::Send send) {
+  absl::Status sent =
+      FaultOf(why) == FileFault::kChanged ? HashOwnFiles(waiting) : absl::OkStatus();
+  if (sent.ok()) sent = send();
   if (FaultOf(sent) != FileFault::kChanged && !absl::IsResourceExhausted(sent)) return sent;
   if (waiting.files.items().empty()) return sent;
-  waiting.Refuse(NameLargest(waiting.files, spec_, sent));
-  return Send({&waiting, 1});  // A retry needs the task's block.
+  RefuseFiles(waiting, NameLargest(waiting.files, spec_, sent));
+  return send();  // A retry needs the task's block.
 }
 
-// REQUIRES: the writer gets these tasks next.
-absl::Status FileSender::Send(std::span<const Waiting> tasks, const OnStored& on_stored) {
-  std::vector<Shipment> shipments;
-  for (size_t i = 0; i < tasks.size(); ++i) {
-    for (const Parcel* parcel : {&tasks[i].files, &tasks[i].rest}) {
-      shipments.push_back({pb::Hold::OF_TASK, writer_.added() + i, parcel, spec_.hold()});
-    }
-  }
+absl::StatusOr<uint64_t> FileSender::UploadTasks(std::span<Shipment> shipments,
+                                                 const OnStored& on_stored) {
+  for (Shipment& shipment : shipments) shipment.is_held = spec_.hold();
   return Upload(shipments, TransferLine::Work::kSending, on_stored);
 }
 
-absl::Status FileSender::Upload(std::span<const Shipment> shipments, TransferLine::Work work,
-                                const OnStored& on_stored) {
+absl::StatusOr<uint64_t> FileSender::Upload(std::span<const Shipment> shipments,
+                                            TransferLine::Work work, const OnStored& on_stored) {
   uint64_t bytes = 0;
   for (const Shipment& shipment : shipments) bytes += shipment.parcel->bytes();
   if (turns_ != nullptr) {
@@ -325,14 +291,13 @@ absl::Status FileSender::Upload(std::span<const Shipment> shipments, TransferLin
   }
   line_.emplace(work, bytes);
   TimedWait wait(&ThreadWaits::other);
-  const Instant began = Now();
-  const absl::StatusOr<uint64_t> room = store_.Upload(shipments, on_stored);
+  absl::StatusOr<uint64_t> room = store_.Upload(shipments, on_stored);
   if (std::exchange(has_lacked_room_, false)) wait.Ignore();
   turn_.reset();
   line_.reset();
   full_since_.reset();
-  if (room.ok()) group_.OnUploaded(*room, Now() - began);
-  return absl::IsNotFound(room.status()) ? FilesAreGone() : room.status();
+  if (absl::IsNotFound(room.status())) return FilesAreGone();
+  return room;
 }
 
 absl::Status FileSender::NameList(const pb::Content& content, Parcel& parcel) {

@@ -1,5 +1,5 @@
-// FileSender: adds tasks with files to a cluster's batch. The store holds a task's files before the
-// task is appended. Several tasks share the round trips and the commit of one upload. R177
+// FileSender: lists and hashes the files of a batch and of its tasks, and shows their upload. A
+// task whose files cannot be sent carries the reason instead. R177
 #ifndef FANMILL_BATCH_SUBMIT_FILE_SENDER_H_
 #define FANMILL_BATCH_SUBMIT_FILE_SENDER_H_
 
@@ -17,8 +17,8 @@
 #include "lib/client/batch_writer.h"
 #include "lib/client/status.h"
 #include "lib/client/store.h"
+#include "lib/client/task_uploads.h"
 #include "lib/terminal/transfer_line.h"
-#include "lib/transfer/upload_group.h"
 #include "lib/transfer/upload_turns.h"
 
 namespace fanmill::cli {
@@ -61,37 +61,22 @@ class FileSender {
   absl::Status AddHashed(Task task, const absl::StatusOr<pb::Content>& list, Parcel files);
   absl::Status Flush();
   uint64_t added() const {
-    return writer_.added() + waiting_.size() + unlisted_.size() + unnamed_.size();
+    return writer_.added() + uploads_.size() + unlisted_.size() + unnamed_.size();
   }
 
  private:
-  struct Waiting {
-    void Refuse(const absl::Status& why) {
-      files = {};
-      attachment.clear_files();
-      attachment.set_error(std::string(why.message().substr(0, kAttachmentBytesMax / 2)));
-    }
-
-    Task task;
-    pb::Attachment attachment = {};
-    Parcel files = {};
-    Parcel rest = {};
-    bool reads_again = false;  // its files, for a retry
-  };
+  using Waiting = client::TaskUploads::Task;
   // Content of an earlier batch, and the parcel for the names of its pieces.
   using Stored = std::pair<pb::Content, Parcel*>;
 
   absl::Status EnqueueUnlisted();
   absl::Status EnqueueUnnamed();
   absl::Status HashOwnFiles(Waiting& waiting);
-  absl::Status Enqueue(Waiting waiting);
-  absl::Status SendWaiting();
-  absl::Status SendAlone(Waiting& waiting, bool may_have_changed);
-  absl::Status Send(std::span<const Waiting> tasks, const OnStored& on_stored = {});
-  absl::Status Append(const Waiting& waiting);
-  absl::Status Upload(std::span<const Shipment> shipments,
-                      TransferLine::Work work = TransferLine::Work::kSending,
-                      const OnStored& on_stored = {});
+  absl::Status SendAlone(Waiting& waiting, const absl::Status& why, client::TaskUploads::Send send);
+  absl::StatusOr<uint64_t> UploadTasks(std::span<Shipment> shipments, const OnStored& on_stored);
+  absl::StatusOr<uint64_t> Upload(std::span<const Shipment> shipments,
+                                  TransferLine::Work work = TransferLine::Work::kSending,
+                                  const OnStored& on_stored = {});
   absl::Status NameList(const pb::Content& list, Parcel& parcel);
   absl::Status Name(std::vector<Stored> contents, std::span<const Stored> lists);
   absl::Status FilesAreGone() const;
@@ -106,10 +91,11 @@ class FileSender {
   std::vector<Waiting> unlisted_;  // Their objects are requested together.
   Instant list_at_{};
   std::optional<InputLister> lister_{spec_};
-  std::vector<Waiting> unnamed_;  // Their stored lists are requested together.
+  // Their stored lists are requested together, unless the flag asks to read the files again.
+  std::vector<std::pair<Waiting, bool>> unnamed_;
   uint64_t unnamed_bytes_ = 0;
-  std::vector<Waiting> waiting_;
-  UploadGroup group_;
+  client::TaskUploads uploads_{std::bind_front(&FileSender::UploadTasks, this),
+                               std::bind_front(&FileSender::SendAlone, this)};
   Instant poll_at_{};
   std::optional<TransferLine> line_;
   std::optional<Instant> full_since_;

@@ -1,7 +1,5 @@
 #include "lib/api/batch_files.h"
 
-#include <vector>
-
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "lib/api/errors.h"
@@ -9,7 +7,6 @@
 #include "lib/core/handlers.h"
 #include "lib/core/status_macros.h"
 #include "lib/files/paths.h"
-#include "lib/os/clock.h"
 
 namespace fanmill::client {
 
@@ -81,27 +78,10 @@ absl::Status BatchFiles::SendCommon(const Parcel& parcel) {
 
 // The store may refuse a large task, or one of a held batch. Such a task goes at once, so that its
 // own call gets the error.
-absl::Status BatchFiles::Add(BatchWriter& writer, Task task) {
-  if (unsent_.empty() && task.parcel.items().empty())
-    return writer.Add(task.payload, task.cost, task.attachment);
-  const uint64_t bytes = task.parcel.bytes() + task.payload.size();
-  if (group_.IsLarge(bytes)) RETURN_IF_ERROR(Flush(writer));
-  group_.Add(Now(), 0, bytes);
-  unsent_.push_back(std::move(task));
-  if (!is_held_ && Now() < group_.due()) return absl::OkStatus();
-  absl::Status sent = Flush(writer);
-  if (!unsent_.empty()) unsent_.pop_back();
-  return sent;
-}
-
-// Single tasks may fit where their group does not.
-absl::Status BatchFiles::Flush(BatchWriter& writer) {
-  if (unsent_.empty()) return absl::OkStatus();
-  const absl::Status together = SendFirst(unsent_.size(), writer);
-  if (!absl::IsResourceExhausted(together) || unsent_.size() <= 1) RETURN_IF_ERROR(together);
-  while (!unsent_.empty()) RETURN_IF_ERROR(SendFirst(1, writer));
-  group_.Clear();
-  return absl::OkStatus();
+absl::Status BatchFiles::Add(BatchWriter& writer, TaskUploads::Task task) {
+  if (uploads_.size() == 0 && task.rest.items().empty())
+    return writer.Add(task.payload, task.cost, task.attachment.SerializeAsString());
+  return uploads_.Add(writer, std::move(task), is_held_);
 }
 
 absl::Status BatchFiles::Poll(BatchWriter& writer) {
@@ -111,29 +91,15 @@ absl::Status BatchFiles::Poll(BatchWriter& writer) {
   return absl::IsDeadlineExceeded(sent) ? absl::OkStatus() : sent;
 }
 
-absl::Status BatchFiles::SendFirst(size_t count, BatchWriter& writer) {
+absl::StatusOr<uint64_t> BatchFiles::Upload(std::span<Shipment> shipments,
+                                            const OnStored& on_stored) {
   session_.RestorePatience();
   RETURN_IF_ERROR(store_.Connect());
-  const uint64_t first = writer.added();
-  std::vector<Shipment> shipments;
-  shipments.reserve(count);
-  for (size_t i = 0; i < count; ++i)
-    shipments.push_back(
-        {pb::Hold::OF_TASK, first + i, &unsent_[i].parcel, is_held_, session_.opened()});
-  const auto appended = [&] { return static_cast<ptrdiff_t>(writer.added() - first); };
-  // The caller's on_waiting may throw.
-  const absl::Cleanup drop = [&] { unsent_.erase(unsent_.begin(), unsent_.begin() + appended()); };
-  const OnStored append = [&](size_t stored) {
-    while (writer.added() < first + stored) {
-      const Task& task = unsent_[appended()];
-      RETURN_IF_ERROR(writer.Add(task.payload, task.cost, task.attachment));
-    }
-    return absl::OkStatus();
-  };
-  const Instant began = Now();
-  ASSIGN_OR_RETURN(const uint64_t room, store_.Upload(shipments, append));
-  group_.OnUploaded(room, Now() - began);
-  return append(count);
+  for (Shipment& shipment : shipments) {
+    shipment.is_held = is_held_;
+    shipment.unread = session_.opened();
+  }
+  return store_.Upload(shipments, on_stored);
 }
 
 absl::StatusOr<std::string> BatchFiles::Get(const pb::Content& content, std::string_view label) {
@@ -155,7 +121,7 @@ bool BatchFiles::OnResult(std::string_view attachment) {
 absl::StatusOr<std::string> BatchFiles::TakeValue(uint64_t task) {
   RETURN_IF_ERROR(store_.Connect());
   absl::StatusOr<std::string> bytes = values_.Value("the result");
-  if (bytes.ok() && !has_returned_files_ && store_.NoteDelivered(task).ok())
+  if (bytes.ok() && !has_returned_files_ && store_.NoteDelivered(task, bytes->size()).ok())
     store_.ReportNoted().IgnoreError();  // The next report repeats it.
   if (bytes.ok() || absl::IsDataLoss(bytes.status())) values_.Pop();
   return bytes;

@@ -4,10 +4,9 @@
 #define FANMILL_LIB_API_BATCH_FILES_H_
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
-#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,8 +14,8 @@
 #include "fanmill/client.h"
 #include "lib/api/session.h"
 #include "lib/client/store.h"
+#include "lib/client/task_uploads.h"
 #include "lib/transfer/prefetcher.h"
-#include "lib/transfer/upload_group.h"
 
 namespace fanmill::client {
 
@@ -32,24 +31,17 @@ class BatchFiles {
  public:
   using OnWaiting = std::function<void(const std::string& reason)>;
 
-  struct Task {
-    std::string payload;
-    std::optional<Duration> cost;
-    std::string attachment;
-    Parcel parcel;
-  };
-
   BatchFiles(Session& session, uint32_t batch, bool is_held, OnWaiting on_waiting);
 
   // Returns when the store has the parcel durably.
   absl::Status SendCommon(const Parcel& parcel);
   // Passes the task to the writer when the store has its parcel. It may wait for other tasks until
   // Flush or Poll. After an error, only the earlier tasks still wait.
-  absl::Status Add(BatchWriter& writer, Task task);
-  absl::Status Flush(BatchWriter& writer);
+  absl::Status Add(BatchWriter& writer, TaskUploads::Task task);
+  absl::Status Flush(BatchWriter& writer) { return uploads_.Flush(writer); }
   // Like Flush, but it does not wait for space in the store.
   absl::Status Poll(BatchWriter& writer);
-  size_t unsent() const { return unsent_.size(); }
+  size_t unsent() const { return uploads_.size(); }
   absl::StatusOr<std::string> Get(const pb::Content& content, std::string_view label);
 
   // Returns true if the value of the result is in the store. Its transfer overlaps with others.
@@ -62,7 +54,7 @@ class BatchFiles {
   void OnAllRead();
 
  private:
-  absl::Status SendFirst(size_t count, BatchWriter& writer);
+  absl::StatusOr<uint64_t> Upload(std::span<Shipment> shipments, const OnStored& on_stored);
   absl::Status OnNews(const TransferNews& news);
 
   Session& session_;
@@ -70,8 +62,8 @@ class BatchFiles {
   const OnWaiting on_waiting_;
   Store store_;
   Prefetcher values_{store_.downloader(), Prefetcher::NoFiles};
-  std::deque<Task> unsent_;
-  UploadGroup group_;
+  TaskUploads uploads_{std::bind_front(&BatchFiles::Upload, this),
+                       [](auto&, const absl::Status&, TaskUploads::Send send) { return send(); }};
   bool waits_for_space_ = true;
   bool has_large_results_ = false;
   bool has_returned_files_ = false;  // These wait for `fanmill results`.

@@ -75,8 +75,12 @@ uint64_t BatchSession::Add(std::string_view value, const std::map<std::string, R
   pb::Attachment attachment;  // R177
   if (!files.empty()) *attachment.mutable_files() = AddListTo(parcel, files);
   if (is_large) *attachment.mutable_value() = parcel.AddBytes(std::string(value));
-  CheckSent(files_.Add(*writer_, {std::string(is_large ? "" : value), cost,
-                                  attachment.SerializeAsString(), std::move(parcel)}));
+  CheckSent(files_.Add(*writer_, {std::string(is_large ? "" : value),
+                                  cost,
+                                  task + 1,
+                                  std::move(attachment),
+                                  {},
+                                  std::move(parcel)}));
   return task;
 }
 

@@ -59,11 +59,14 @@ absl::Status Store::Connect(bool again) {
   return LeadToSink(cluster_.connection(), again);
 }
 
-absl::Status Store::NoteDelivered(uint64_t task, const pb::Content& list) {
+absl::Status Store::NoteDelivered(uint64_t task, uint64_t bytes, const pb::Content& list) {
+  if (bytes <= kInlineContentBytesMax) return absl::OkStatus();  // The store has no piece of them.
+  noted_bytes_ += bytes;
   return AddDelivered(task, list, noted_);
 }
 
 absl::Status Store::ReportNoted() {
+  noted_bytes_ = 0;
   absl::Status reported = Report(batch_, noted_, cluster_.connection().options().is_temporary);
   if (reported.ok()) noted_.clear();
   return reported;

@@ -47,8 +47,10 @@ class Store {
   absl::StatusOr<std::vector<pb::Snapshot>> Snapshots(const RangeSet* tasks, bool fetches) {
     return ListSnapshots(*link_, batch_, tasks, fetches, watch_);
   }
-  // Records that the caller has the files and the value of a task. The sink keeps their `list`.
-  absl::Status NoteDelivered(uint64_t task, const pb::Content& list = {});
+  // Records that the caller has the files and the value of a task, which have so many bytes. The
+  // sink keeps their `list`.
+  absl::Status NoteDelivered(uint64_t task, uint64_t bytes, const pb::Content& list = {});
+  bool IsReportDue() const { return noted_bytes_ >= kNotedBytesMax; }
   // Reports those tasks, so the sink may delete their files. Like DropReturned and DropInputs, it
   // does not wait for the reply. R187
   absl::Status ReportNoted();
@@ -69,6 +71,8 @@ class Store {
   absl::Status Connect(bool again = false);
 
  private:
+  static constexpr uint64_t kNotedBytesMax = 1 << 20;
+
   absl::Status AddDelivered(uint64_t task, const pb::Content& list, std::vector<pb::Hold>& holds);
   absl::Status Report(uint32_t batch, std::span<const pb::Hold> holds, bool releases);
   absl::Status SendReport(uint32_t batch, pb::StoreRequest request);
@@ -83,6 +87,7 @@ class Store {
   const std::shared_ptr<StoreLink> link_;
   std::deque<StoreLink::Exchange> reports_;  // They lack their replies.
   std::vector<pb::Hold> noted_;
+  uint64_t noted_bytes_ = 0;  // since the last ReportNoted
   Instant next_look_up_{};
   bool is_silent_ = false;
 };

@@ -24,7 +24,6 @@ namespace {
 
 // The driver itself notices a cluster that stays silent.
 constexpr Duration kEndlessPatience = Seconds(365L * 24 * 3600);
-constexpr uint64_t kUnreleasedBytesMax = 1 << 20;
 constexpr Duration kReleaseEvery = Millis(100);
 constexpr Duration kLookAtLeadersEvery = Millis(5);
 
@@ -121,18 +120,14 @@ class StoreCarrier final : public Carrier {
     const auto& [content, list] = fetched.mapped();
     RETURN_IF_ERROR(delivery_.EndWrite(list, flight));
     if (!StagedIn(list).empty()) flight.staged = std::make_unique<pb::FileList>(list);
-    if (BytesOf(list) <= kInlineContentBytesMax) return absl::OkStatus();
-    if (flight.makes_temporary && result.ok())
+    if (flight.makes_temporary && result.ok() && BytesOf(list) > kInlineContentBytesMax)
       temporaries_.OnMade(store_->ReturnedBy(result.task, content), list);
-    unreleased_bytes_ += BytesOf(list);
-    return store_->NoteDelivered(result.task, content);
+    return store_->NoteDelivered(result.task, BytesOf(list), content);
   }
 
   absl::Status Release(bool is_whole) override {  // R187
-    const bool is_due =
-        is_whole || unreleased_bytes_ >= kUnreleasedBytesMax || Now() >= release_at_;
-    if (!has_reports_ || !is_due) return absl::OkStatus();
-    unreleased_bytes_ = 0;
+    if (!has_reports_ || !(is_whole || store_->IsReportDue() || Now() >= release_at_))
+      return absl::OkStatus();
     release_at_ = Now() + kReleaseEvery;
     RETURN_IF_ERROR(delivery_.target().Sync());
     DropTemporaries(is_whole);
@@ -187,7 +182,6 @@ class StoreCarrier final : public Carrier {
   std::vector<client::Store::Returned> spent_makers_;
   std::vector<uint64_t> spent_readers_;
   bool has_reports_ = false;  // for the sink
-  uint64_t unreleased_bytes_ = 0;
   Instant release_at_ = Now() + kReleaseEvery;
 };
 
