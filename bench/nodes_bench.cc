@@ -31,6 +31,14 @@ Wire Say(pb::Role role, uint64_t epoch, const std::function<void(pb::Envelope&)>
   return {std::make_shared<const pb::Envelope>(std::move(envelope)), {}};
 }
 
+// Returns the credit for a mark.
+Wire Confirm(pb::Role role, uint64_t epoch, const pb::Slice& mark) {
+  return Say(role, epoch, [&](pb::Envelope& envelope) {
+    envelope.mutable_credit()->set_flow(mark.flow());
+    envelope.mutable_credit()->set_sequence(mark.sequence());
+  });
+}
+
 pb::ClusterState State(uint64_t version) {
   pb::ClusterState state;
   state.set_version(version);
@@ -145,6 +153,9 @@ class Ventilator {
       if (envelope.has_tasks()) chunks_.push_back(envelope.tasks());
       if (envelope.has_lease_grant()) worker_of_[envelope.lease_grant().lane()] = outgoing.to.id;
       if (envelope.has_probe()) Echo(envelope.probe());
+      if (!envelope.has_slice()) return;
+      const uint64_t worker = worker_of_.at(outgoing.to.id);
+      scene_.Give({Channel::kLease, worker}, Confirm(pb::WORKER, worker, envelope.slice()));
     }
   }
   void Echo(const pb::Probe& probe) {
@@ -215,6 +226,9 @@ void WorkerRunsAChunk(benchmark::State& state) {
   std::deque<RunTasks> runs;
   Scene scene(std::make_unique<Session>(options), [&](const Outgoing& outgoing) {
     if (const auto* run = std::get_if<RunTasks>(&outgoing.message)) runs.push_back(*run);
+    const auto* wire = std::get_if<Wire>(&outgoing.message);
+    if (wire != nullptr && wire->envelope->has_slice())
+      scene.Give({Channel::kLease}, Confirm(pb::VENTILATOR, kEpoch, wire->envelope->slice()));
   });
   const auto say = [&](Channel channel, const std::function<void(pb::Envelope&)>& fill) {
     scene.Give({channel}, Say(pb::VENTILATOR, kEpoch, fill));

@@ -302,6 +302,12 @@ class Cluster {
   // ---- the sink -------------------------------------------------------------------------------
   void ToSink(const pb::Envelope& envelope) {
     if (envelope.has_probe_echo()) *ack_.add_probes() = envelope.probe_echo();
+    if (envelope.has_slice()) {  // The results are small, so this is a mark.
+      pb::Credit& credit = *ack_.add_credits();
+      credit.set_flow(envelope.slice().flow());
+      credit.set_sequence(envelope.slice().sequence());
+      credit.set_worker(envelope.epoch());
+    }
     if (envelope.has_results()) {
       const pb::ResultChunk& results = envelope.results();
       acked_next_ += results.tasks().count();

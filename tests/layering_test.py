@@ -186,6 +186,17 @@ class LayeringTest(unittest.TestCase):
                 self.assertTrue(found is None or (found.group() == "ZMQ_SNDMORE" and
                                                   path == "lib/net/line.cc"), path)
 
+    def test_only_the_three_checks_compare_a_revision(self):  # R153
+        compares = re.compile(r"revision\w*(\(\))?\)? *([<>]=?|[=!]=) |[^-]([<>]=?|[=!]=) [\w.:>()-]*revision",
+                              re.I)
+        found = {path for path in tracked(".cc", ".h", ".py")
+                 if not path.startswith(("tests/", "bench/")) and compares.search(read(path))}
+        self.assertEqual(found, {
+            "lib/core/suits.cc", "lib/core/revisions.cc",  # a worker, and the texts of the checks
+            "lib/client/connection_revision.cc", "python/fanmill/_connection.py",
+            "cli/fleet/restart.cc", "fleet/supervisor/replacement.cc",
+            "controller/joining/admission.cc"})
+
     def test_files_hold_one_idea(self):
         for path in tracked(".cc", ".h"):
             with self.subTest(path=path):

@@ -49,7 +49,7 @@ absl::StatusOr<OldBatches> OldBatches::Read(client::Cluster& cluster,
 RangeSet OldBatches::WithResults(client::Cluster& cluster) const {
   if (undeleted_.empty()) return {};
   pb::ReadRequest read;
-  read.set_batch(UINT32_MAX);  // An older sink replies that it lacks this batch.
+  read.set_batch(UINT32_MAX);
   read.set_wants_stored(true);
   const client::BriefPatience patience(cluster, kStoredBatchesPatience);
   const absl::StatusOr<pb::ReadReply> reply = cluster.connection().Read(read);

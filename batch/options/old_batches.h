@@ -13,10 +13,10 @@ namespace fanmill::cli {
 
 class OldBatches {
  public:
-  // Reads the batches that `status`, the status of all, omits. An older controller reports none.
+  // Reads the batches that `status`, the status of all, omits.
   static absl::StatusOr<OldBatches> Read(client::Cluster& cluster, const pb::CommandReply& status);
 
-  // Asks the sink which of them have results. If it is silent or of an older version, the set may
+  // Asks the sink which of them have results. If it is silent, the set may
   // include others.
   RangeSet WithResults(client::Cluster& cluster) const;
   bool Contains(uint32_t batch) const { return undeleted_.Contains(batch) || HasPhase(batch); }

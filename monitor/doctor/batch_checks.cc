@@ -164,12 +164,6 @@ BatchVerdict JudgeJobWait(const FleetFacts& facts, const BatchStatus& status,
           true};
 }
 
-bool AreAllHostsSetAside(const pb::BatchProgress& batch) {
-  if (batch.has_no_host_left()) return batch.no_host_left();
-  // These are the words of versions without the field.
-  return !batch.set_aside().empty() && batch.set_aside(0).ends_with(" for other hosts");
-}
-
 BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const BatchStatus& status) {
   const pb::BatchProgress& batch = status.progress;
   const std::string name = absl::StrCat("batch ", batch.batch());
@@ -215,7 +209,7 @@ BatchVerdict JudgeBatch(const FleetFacts& facts, ReadyOffers& offers, const Batc
     if (facts.jobs.has_value()) return JudgeJobWait(facts, status, unmet);
     return {BatchVerdict::kBlocked, LackOfWorkers(facts, status)};
   }
-  if (AreAllHostsSetAside(batch)) {
+  if (batch.no_host_left()) {
     return {BatchVerdict::kBlocked,
             {"hosts_set_aside",
              absl::StrCat(name, " has no host left: ", absl::StrJoin(batch.set_aside(), "; ")),

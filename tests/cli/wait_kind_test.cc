@@ -33,27 +33,5 @@ TEST(WaitKind, IsOtherIfALaterVersionHasAddedIt) {
   EXPECT_THAT(LineWithReason("waiting to retry", 99), HasWaitingKind("other"));
 }
 
-TEST(WaitKind, FollowsFromTheSentenceOfAnOlderCluster) {
-  const std::pair<const char*, const char*> all[] = {
-      {"held; to start it: fanmill start 1", "held"},
-      {"waiting for workers with handler 'exec': 0 of 2 ready", "no_worker"},
-      {"waiting for workers with handler 'exec': 10 of 20 ready", "few_workers"},
-      {"waiting for workers with handler 'exec': none is ready; start one", "no_worker"},
-      {"waiting for a sink; start one with fanmill-sink", "server"},
-      {"no contact with the ventilator for 7 s: check the network", "server"},
-      {"the sink is waiting for its disk to write results", "sink_disk"},
-      {"no space left for results in /data (see fanmill-sink --disk)", "sink_full"},
-      {"no contact with worker n1; 1 long task may still run there", "silent_worker"},
-      {"waiting for workers to reconnect after the ventilator's restart", "silent_worker"},
-      {"waiting to retry 2 tasks, the first in 3 s", "back_off"},
-      {"waiting for more tasks from the submitter", "submitter"},
-      {"waiting for more tasks from the submitter, which cannot be reached", "submitter_gone"},
-      {"the cluster is shutting down", "shutdown"},
-      {"all slots are taken", "other"}};
-  for (const auto& [sentence, kind] : all) {
-    EXPECT_THAT(LineWithReason(sentence), HasWaitingKind(kind));
-  }
-}
-
 }  // namespace
 }  // namespace fanmill::cli

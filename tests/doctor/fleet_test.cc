@@ -186,10 +186,6 @@ TEST_F(DoctorFleet, ReportsSetAsideHostsOnlyIfNoneIsLeft) {
   batch().clear_waiting();
   batch().add_set_aside("n1: no such directory; its tasks go to other hosts");
   EXPECT_THAT(Causes(), IsEmpty());
-  batch().set_set_aside(0, "n1: no such directory; its tasks wait for other hosts");
-  EXPECT_THAT(Causes(), ElementsAre("hosts_set_aside"));
-  batch().set_no_host_left(false);  // The field outranks the words of older versions.
-  EXPECT_THAT(Causes(), IsEmpty());
   batch().set_no_host_left(true);
   batch().set_set_aside(0, "n1: other words");
   EXPECT_THAT(Causes(), ElementsAre("hosts_set_aside"));

@@ -41,24 +41,20 @@ TEST(ClusterSettings, KeepAnyTextInTheirFile) {
   EXPECT_EQ(ClusterSettings::Parse({"", "workers", "slots many", "later 1"}), ClusterSettings());
 }
 
-TEST(ClusterSettings, KeepNewerOptionsWhereEarlierVersionsDoNotReadThem) {
-  const WorkerSettings worker = {"",
-                                 {{"--tag", "ssd"}, {"--cache", "/a #b"}, {"--cache-size", "9"}}};
-  const ClusterSettings settings = {.worker = worker};
-  EXPECT_EQ(settings.Lines(),
-            (std::vector<std::string>{"worker_option --tag", "worker_option ssd",
-                                      "newer_option --cache", "newer_option /a #b",
-                                      "newer_option --cache-size", "newer_option 9"}));
-  EXPECT_EQ(ClusterSettings::Parse(settings.Lines()), settings);
-
-  const std::string line = Host{"n1", 0, worker}.RecordLine();
-  EXPECT_EQ(line, "n1 tag=ssd #newer: cache='/a #b' cache-size=9");
-  EXPECT_EQ(ParseHost(line + " # a comment").value().value_or(Host()).worker, worker);
-
+TEST(ClusterSettings, OfAnEarlierReleaseKeepAllOptionsAfterTheOpening) {
+  const TempDir dir;
+  WriteFile(dir / "settings", "newer_option --cache\nnewer_option /a #b\nworkers 2\n");
+  WriteFile(dir / "hosts", "n1 #newer: cache='/a #b'\n");
   JobPlan slurm;
-  slurm.worker = worker;
-  EXPECT_EQ(slurm.Text().find("worker --cache"), std::string::npos);
-  EXPECT_EQ(JobPlan::Parse(slurm.Text()).worker, worker);
+  WriteFile(dir / "slurm", slurm.Text() + "newer_option --cache\nnewer_option /a #b\n");
+  const WorkerSettings worker = {"", {{"--cache", "/a #b"}}};
+  for (int opening = 0; opening < 2; ++opening) {
+    const absl::StatusOr<ClusterRecord> record = ClusterRecord::Open(dir / "");
+    ASSERT_TRUE(record.ok()) << record.status();
+    EXPECT_EQ(RecordedSettings(dir / ""), (ClusterSettings{.workers = 2, .worker = worker}));
+    EXPECT_EQ(record->hosts().at(0).worker, worker);
+    EXPECT_EQ(RecordedJobs(dir / "").value_or(slurm).worker, worker);
+  }
 }
 
 TEST(ClusterSettings, CountTheWorkersOfAnEarlierVersion) {

@@ -102,13 +102,10 @@ for shell in dash bash "busybox sh"; do
     check "which it then accepts" "$first" "$(call start '' key1)"
   done
 
-  old=$HOME/.cache/fanmill/fanmill-worker-0.2.0-12345678
-  mkdir "$old" "$old.71" "$old.72" "$here/copy.73"
-  touch "$old/start" "$old.71/start" "$old.72/start"
-  touch -d '1 hour ago' "$old"* "$old/start" "$old.71/start"
+  mkdir "$here/copy.73"
   call start yes key1 >/dev/null
-  check "deletes broken copies, but no growing one" "$old $old.72" "$(echo "$old"*)$(find "$here" -name 'copy.*')"
-  rm -r "$old"* "$copy/library"
+  check "deletes a broken copy" "" "$(find "$here" -name 'copy.*')"
+  rm -r "$copy/library"
   check "reports the progress of a copy" @fanmill-progress "$(break_copy)"
   check "and deletes it if the connection breaks" "" "$(find "$HOME/.cache" -name '*.[0-9]*')"
   call start yes key1 >/dev/null

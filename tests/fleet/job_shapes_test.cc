@@ -21,9 +21,7 @@ constexpr uint64_t kOneGib = uint64_t{1} << 30;
 
 class JobShapes : public AllocationTest {
  protected:
-  explicit JobShapes(uint32_t workers_max = 6) : AllocationTest(workers_max) {
-    status_.set_revision(kRevisionSharing);
-  }
+  explicit JobShapes(uint32_t workers_max = 6) : AllocationTest(workers_max) {}
 
   // Adds a started batch whose tasks take an hour.
   pb::BatchProgress& AddShaped(uint64_t tasks, const JobShape& shape) {

@@ -92,29 +92,6 @@ TEST(Loop, NeverSendsAFrameThatIsTooLargeForItsReceiver) {
   EXPECT_FALSE(node.Heard<Undeliverable>()[0].unreachable);
 }
 
-TEST(Loop, HasASecondConnectionForLargeOutputs) {  // R64
-  const auto sockets = Open();
-  Loop loop(*sockets);
-  const TempDir directory;
-  const std::string endpoint = "ipc://" + (directory / "sink");
-  const PeerId small{Channel::kResults};
-  ScriptNode node;
-  node.on_start = [&](Outbox& outbox) {
-    outbox.Send(PeerId{Channel::kNet}, ConnectBulkResults(endpoint));
-    for (int i = 0; i < kQueuedResultsMax; ++i) outbox.Send(kBulkResults, CommandOf(1));
-    outbox.Send(PeerId{Channel::kNet}, Connect{Channel::kResults, endpoint});
-    outbox.Send(small, CommandOf(2));
-    outbox.Send(kBulkResults, CommandOf(3));  // Its queue is full, because no sink listens.
-    outbox.Send(PeerId{Channel::kNet}, ConnectBulkResults(endpoint));
-    outbox.Send(kBulkResults, CommandOf(4));
-  };
-  node.done = [&node] { return !node.heard.empty(); };
-  loop.Run(node);
-  ASSERT_EQ(node.Heard<Undeliverable>().size(), 1u);
-  EXPECT_EQ(node.Heard<Undeliverable>()[0].to, kBulkResults);
-  EXPECT_FALSE(node.Heard<Undeliverable>()[0].unreachable);
-}
-
 TEST(Loop, CarriesAChunkOverALaneToItsWorker) {
   const auto sockets = Open();
   ScriptNode worker;

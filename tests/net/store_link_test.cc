@@ -25,9 +25,7 @@ class StoreLinkTest : public testing::Test {
   }
   ~StoreLinkTest() override { is_over_ = true; }
 
-  void Connect(bool has_flows = false) {
-    link_.LeadTo({pb::WORKER, 1, 1}, sink_.get(zmq::sockopt::last_endpoint), 1, has_flows);
-  }
+  void Connect() { link_.LeadTo({pb::WORKER, 1, 1}, sink_.get(zmq::sockopt::last_endpoint), 1); }
 
   void Listen() {
     zmq::message_t sender;
@@ -130,7 +128,7 @@ TEST_F(StoreLinkTest, KnowsNoRoundTripBeforeAnyReply) {
     StoreLink::Exchange exchange(link, batch, watch_);
     exchange.Send({}, kPieceBytesMax);
     exchange.Send({});
-    link.LeadTo({pb::WORKER, 1, 1}, sink_.get(zmq::sockopt::last_endpoint), 1, true);
+    link.LeadTo({pb::WORKER, 1, 1}, sink_.get(zmq::sockopt::last_endpoint), 1);
     for (pb::StoreRequest last; last.batch() != batch || last.request() != 2; last = Next())
       replies_.clear();
     ASSERT_EQ(link.RoundTrip().count(), 0) << batch;
@@ -158,7 +156,7 @@ TEST_F(StoreLinkTest, HasManySmallRequestsInFlight) {  // R179
   StoreLink::Exchange exchange(link_, 1, watch_);
   while (exchange.WantsMore()) exchange.Send({}, 1000);
   EXPECT_EQ(exchange.open(), 2 * kStoreRequestsMax);
-  Connect(true);
+  Connect();
   for (uint64_t number = 1; number <= kStoreRequestsMax; ++number)
     EXPECT_EQ(Next().request(), number);
 }

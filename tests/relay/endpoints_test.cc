@@ -49,17 +49,11 @@ TEST(Endpoints, AreReplacedInEachMessageWithAState) {
   EXPECT_EQ(messages[0].welcome().signal(), "tcp://gw:1");
 }
 
-TEST(Endpoints, HaveFlowsUnlessAnOlderRelayHasPassedThem) {  // R249
+TEST(Endpoints, ShowThatARelayHasPassedThem) {  // R249
   pb::Envelope message = OfController();
-  pb::ClusterState& state = *message.mutable_welcome()->mutable_state() = StateAt("head");
-  state.mutable_sink()->set_has_flows(true);
-  for (int relays = 1; relays <= 2; ++relays) {
-    ReplaceEndpoints(kOwn, message);
-    EXPECT_TRUE(state.relay_has_flows());
-  }
-  state.clear_relay_has_flows();
+  const pb::ClusterState& state = *message.mutable_welcome()->mutable_state() = StateAt("head");
   ReplaceEndpoints(kOwn, message);
-  EXPECT_FALSE(state.relay_has_flows());
+  EXPECT_TRUE(state.relay_has_flows());
 }
 
 TEST(Endpoints, StayAbsent) {

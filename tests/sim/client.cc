@@ -44,12 +44,13 @@ void Client::Tick(Instant now, Outbox& outbox) {
 }
 
 void Client::Send(Channel channel, pb::Envelope request, Outbox& outbox) const {
-  request.set_takes_slices(with_flows_.contains(channel));
+  request.set_takes_slices(channel != Channel::kControl);
   outbox.Send(PeerId{channel}, std::move(request));
 }
 
 void Client::Divert(Instant now, Outbox& outbox) {  // R249
-  for (const Channel channel : with_flows_) conversations_.AddPeer(now, PeerId{channel});
+  for (const Channel channel : {Channel::kIntake, Channel::kFacts})
+    conversations_.AddPeer(now, PeerId{channel});
   conversations_.Divert(now, 0, outbox);
 }
 
@@ -324,9 +325,6 @@ void Client::OnCommandReply(Instant now, const pb::CommandReply& reply, Outbox& 
       !reply.state().sink().facts().empty()) {
     intake_ = reply.state().ventilator().intake();
     facts_ = reply.state().sink().facts();
-    for (const Channel channel : {Channel::kIntake, Channel::kFacts}) {
-      if (HasFlows(reply.state(), channel)) with_flows_.insert(channel);
-    }
     Reconnect(now, Channel::kIntake, intake_, outbox);
     Reconnect(now, Channel::kFacts, facts_, outbox);
     return AskIntake(outbox);

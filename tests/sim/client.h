@@ -86,7 +86,6 @@ class Client final : public Node {
   Identity self_;
   Random random_;
   Conversations conversations_;
-  std::set<Channel> with_flows_;
   bool awaits_intake_ = false;  // A frugal client has sent its spec or tasks.
   Instant began_{};
   Instant next_{};

@@ -282,14 +282,6 @@ class Cluster {
   std::vector<Process*> impostors_;
 };
 
-// Four of eleven seeds have an older server. R253
-void ChooseFlows(uint64_t seed, ClusterPlan& plan) {
-  const uint64_t kind = seed % 11;
-  if (kind == 0 || kind == 1) plan.ventilator_flows = Flows::kAbsent;
-  if (kind == 0 || kind == 2) plan.sink_flows = Flows::kAbsent;
-  if (kind == 3) plan.ventilator_flows = plan.sink_flows = Flows::kEverySecondStart;
-}
-
 // Removes the faults that the plan has drawn although the run has none of their kind.
 Scenario WithoutNeedlessFaults(Scenario run) {
   if (!run.faults.leavers) {
@@ -319,7 +311,6 @@ Scenario Scenario::FromSeed(uint64_t seed) {
   } else if (seed >= kFirstGroupSeed) {
     DrawGroups(run.plan, random);
   }
-  ChooseFlows(seed, run.plan);
   run.faults = seed % 4 == 0 ? Faults::None() : Faults::Draw(random);
   if (seed >= kFirstRollbackSeed && seed < kFirstTeamSeed)
     DrawRollbacks(run.plan, run.faults, random);

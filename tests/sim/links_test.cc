@@ -31,42 +31,24 @@ Outcome EndsNearItsFloor(const Scenario& run, Duration outage = {}) {
   return outcome;
 }
 
-// Without flows, a whole crowd sends gigabytes. Two of its workers keep their share of the link.
-std::string FailsWithoutFlows(Scenario run, uint64_t tasks) {
-  const uint64_t rate = run.plan.links[0].rates[0].up * 2 / run.plan.workers.size();
-  run.plan.links[0].rates = {{rate, rate}};
-  run.plan.workers.resize(2);
-  run.plan.batches[0].tasks = tasks;
-  run.plan.ventilator_flows = run.plan.sink_flows = Flows::kAbsent;
-  std::string failures = testing::PrintToString(Simulate(run).failures);
-  for (const char* part : {"sent twice on the results", " times"})
-    EXPECT_PRED_FORMAT2(testing::IsSubstring, part, failures);
-  return failures;
-}
-
 Scenario SmallOutputs() {
   Scenario run = Crowd(4, 4, 5'000);
   AddLoad(run.plan, 400).output_bytes = 50'000;
   return run;
 }
 
-TEST(FullLink, CarriesLargeValuesOnlyInFlows) {
+TEST(FullLink, CarriesLargeValues) {
   Scenario run = Crowd(16, 1, 10'000);
   AddLoad(run.plan, 48).value_bytes = 800'000;
   EndsNearItsFloor(run);
-  EXPECT_PRED_FORMAT2(testing::IsSubstring, "the floor is", FailsWithoutFlows(run, 4));
 }
 
-TEST(FullLink, CarriesSmallOutputsOnlyInFlows) {
-  EndsNearItsFloor(SmallOutputs());
-  EXPECT_PRED_FORMAT2(testing::IsSubstring, "the floor is", FailsWithoutFlows(SmallOutputs(), 100));
-}
+TEST(FullLink, CarriesSmallOutputs) { EndsNearItsFloor(SmallOutputs()); }
 
-TEST(FullLink, CarriesLargeOutputsOnlyInFlows) {
+TEST(FullLink, CarriesLargeOutputs) {
   Scenario run = Crowd(24, 2, 20'000);
   AddLoad(run.plan, 48).output_bytes = 1'500'000;
   EndsNearItsFloor(run);
-  FailsWithoutFlows(run, 2);
 }
 
 TEST(FullLink, CarriesLargeArguments) {

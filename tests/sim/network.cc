@@ -96,7 +96,7 @@ void Network::Unbind(HostId host, Channel channel, uint64_t lane) {
 }
 
 void Network::Connect(HostId host, const fanmill::Connect& connect) {
-  const PeerId peer = IsBulk(connect) ? kBulkResults : PeerId{connect.channel};
+  const PeerId peer = PeerId{connect.channel};
   Disconnect(host, peer);
   const uint64_t socket = next_socket_++;
   sockets_.emplace(socket, Socket{host, connect});
@@ -218,7 +218,6 @@ Duration Network::TimeOnLink(const Link& link, bool back, const Frame& frame) {
   const bool slow = !back && faults_.results_kib_per_s > 0 && scheduler_.now() < faults_.until &&
                     std::get<1>(link.bound) == Channel::kResults;
   if (!slow) return Duration{0};
-  if (frame.bytes.size() > kInlineOutputBytesMax) coverage_.Count("fault.slow_large_output");
   const uint64_t bytes_per_ms = faults_.results_kib_per_s * 1024 / 1000;
   return Micros(static_cast<int64_t>(frame.bytes.size() * 1000 / bytes_per_ms));
 }
@@ -332,7 +331,7 @@ bool Network::Send(HostId host, PeerId to, const Message& message, bool* unreach
   *unreachable = false;
   const Frame frame = Encode(message);
   FANMILL_CHECK(frame.bytes.size() <= FrameBytesMax(to.channel), "a frame is too large");
-  const auto connected = connected_.find({host, to == kBulkResults ? to : PeerId{to.channel}});
+  const auto connected = connected_.find({host, PeerId{to.channel}});
   if (connected != connected_.end()) return SendConnected(sockets_.at(connected->second), frame);
   const BoundKey key{host, to.channel, to.channel == Channel::kLane ? to.id : 0};
   const auto bound = bound_.find(key);
@@ -342,9 +341,6 @@ bool Network::Send(HostId host, PeerId to, const Message& message, bool* unreach
 
 bool Network::SendConnected(Socket& socket, const Frame& frame) {
   if (socket.link != 0) {
-    const bool has_limit = faults_.bulk_backlog > Duration{0} && IsBulk(socket.wanted);
-    if (has_limit && links_.at(socket.link).last_out > scheduler_.now() + faults_.bulk_backlog)
-      return false;
     Carry(socket.link, false, frame);
     return true;
   }

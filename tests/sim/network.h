@@ -37,7 +37,7 @@ class Network {
   // A bound socket. `lane` is the token on kLane, else 0.
   void Bind(HostId host, Channel channel, uint64_t lane, const std::string& endpoint);
   void Unbind(HostId host, Channel channel, uint64_t lane);
-  // Replaces the host's connected socket of that channel, or the one of kBulkResults.
+  // Replaces the host's connected socket of that channel.
   void Connect(HostId host, const fanmill::Connect& connect);
   void Disconnect(HostId host, Channel channel);
   // The process died or left: all its sockets are gone. What was in flight may still arrive.

@@ -49,9 +49,6 @@ struct LinkPlan {
   Rate MeanRate() const;
 };
 
-// A server without flows behaves as release 0.2.0 does. R253
-enum class Flows : uint8_t { kAlways, kAbsent, kEverySecondStart };
-
 struct BatchPlan {
   uint32_t index = 0;
   uint64_t seed = 0;
@@ -188,8 +185,6 @@ struct ClusterPlan {
   std::vector<BatchPlan> batches;
   std::vector<Rollback> rollbacks;  // With these, `forgetful` journals do survive other crashes.
   std::vector<LinkPlan> links;
-  Flows ventilator_flows = Flows::kAlways;
-  Flows sink_flows = Flows::kAlways;
   InflowLimits inflows;  // of the sink
   Ending ending = Ending::kNone;
   Duration ends{0};               // when, of a midway ending

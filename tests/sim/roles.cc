@@ -22,10 +22,6 @@ constexpr uint64_t kCheckpointPieceBytes = 128;
 
 std::string ControllerEndpoint() { return Process::Endpoint(kControllerHost, Channel::kControl); }
 
-bool HasFlowsAt(uint64_t epoch, Flows flows) {
-  return flows == Flows::kEverySecondStart ? StartsOf(epoch) % 2 == 0 : flows == Flows::kAlways;
-}
-
 // What all roles but the controller have in common.
 template <class Options>
 Options OptionsOf(const std::string& name, uint64_t seed) {
@@ -59,7 +55,6 @@ Process::Setup VentilatorAt(HostId host, const std::string& name, uint64_t direc
     options.endpoints.set_acks(Process::Endpoint(host, Channel::kAcks));
     options.endpoints.set_lease(Process::Endpoint(host, Channel::kLease));
     options.endpoints.set_intake(Process::Endpoint(host, Channel::kIntake));
-    options.endpoints.set_has_flows(HasFlowsAt(epoch, plan.ventilator_flows));
     return std::make_unique<Dispatcher>(std::move(options));
   };
   return setup;
@@ -88,7 +83,6 @@ Process::Setup SinkAt(HostId host, const std::string& name, uint64_t directory,
     options.checkpoints = CheckpointsEvery(plan.checkpoint_rows);
     options.endpoints.set_results(Process::Endpoint(host, Channel::kResults));
     options.endpoints.set_facts(Process::Endpoint(host, Channel::kFacts));
-    options.endpoints.set_has_flows(HasFlowsAt(epoch, plan.sink_flows));
     return std::make_unique<Ledger>(std::move(options));
   };
   return setup;

@@ -10,28 +10,19 @@
 namespace fanmill::sim {
 namespace {
 
-// The seeds reach their states with servers that have no flows. Returns the outcome of that run.
-Outcome PassesEachWay(Scenario run) {
-  Outcome outcome;
-  for (const Flows flows : {Flows::kAlways, Flows::kAbsent}) {
-    run.plan.ventilator_flows = run.plan.sink_flows = flows;
-    outcome = Simulate(run);
-    EXPECT_EQ(outcome.failures, std::vector<std::string>());
-  }
+Outcome Passes(const Scenario& run) {
+  Outcome outcome = Simulate(run);
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
   return outcome;
 }
 
-Outcome PassesSeed(uint64_t seed) { return PassesEachWay(Scenario::FromSeed(seed)); }
+Outcome PassesSeed(uint64_t seed) { return Passes(Scenario::FromSeed(seed)); }
 
 // If a change of the messages makes a seed miss its state, other events of its plan soon reach it.
 Scenario WithEvents(uint64_t seed, uint64_t events) {
   Scenario run = Scenario::FromSeed(seed);
   run.seed = events;
   return run;
-}
-
-void PassesSeedAsDrawn(uint64_t seed) {
-  EXPECT_EQ(Simulate(Scenario::FromSeed(seed)).failures, std::vector<std::string>());
 }
 
 // In this run, a full disk is one of the three hosts that cannot run a task. R114, R147
@@ -81,7 +72,7 @@ TEST(Seeds, ADrainSparesTheWorkerThatGetsTheNumberAfterARestore) {  // R131
 }
 
 TEST(Seeds, TheResultsOfABatchOutliveItsLostReport) {  // R97
-  const Outcome outcome = PassesEachWay(WithEvents(391989221, 3));
+  const Outcome outcome = Passes(WithEvents(391989221, 3));
   EXPECT_GT(outcome.coverage.Of("seen.report_lost"), 0u);
 }
 
@@ -117,7 +108,7 @@ TEST(Seeds, AWorkerThatIsCutOffBeforeAPauseIsDurableMayStartTasks) {  // R154, R
 }
 
 TEST(Seeds, ALateAppendDoesNotHideALostSeal) {  // R215
-  PassesSeedAsDrawn(2410796189);
+  PassesSeed(2410796189);
 }
 
 TEST(Seeds, ABatchCountsAsReadWhileTheSlicesOfItsLastReplyTravel) {  // R68
@@ -142,50 +133,50 @@ TEST(Seeds, TheFollowersOfABatchStartIfItsLastSuccessHaltsIt) {  // R156, R169
 }
 
 TEST(Seeds, ACalledGangRunsBesideALostCopyOfItsCaller) {  // R283
-  PassesSeedAsDrawn(6794490270);
+  PassesSeed(6794490270);
 }
 
 TEST(Seeds, ACalleeBorrowsAlthoughTheGangOfItsOwnerHasReservedAllHosts) {  // R198
-  PassesSeedAsDrawn(6038036688);
+  PassesSeed(6038036688);
 }
 
-TEST(Seeds, AnOutcomeStaysKnownAfterHeartbeatsWereLost) { PassesSeedAsDrawn(825684558); }  // R278
+TEST(Seeds, AnOutcomeStaysKnownAfterHeartbeatsWereLost) { PassesSeed(825684558); }  // R278
 
 TEST(Seeds, AReaderStartsAgainAfterTheSinkHasLostItsPlace) {  // R110
-  PassesSeedAsDrawn(2825693218);
+  PassesSeed(2825693218);
 }
 
-TEST(Seeds, CongestionKeepsNoLeaseOfAReplacedWorker) { PassesSeedAsDrawn(5825684779); }  // R254
+TEST(Seeds, CongestionKeepsNoLeaseOfAReplacedWorker) { PassesSeed(5825684779); }  // R254
 
-TEST(Seeds, ACallerThatRunsAloneLeavesRoomForItsGang) { PassesSeedAsDrawn(6420250851); }  // R54
+TEST(Seeds, ACallerThatRunsAloneLeavesRoomForItsGang) { PassesSeed(6420250851); }  // R54
 
-TEST(Seeds, AGangAvoidsTheRoomOfAnAdoptedCopy) { PassesSeedAsDrawn(6374667438); }  // R283
+TEST(Seeds, AGangAvoidsTheRoomOfAnAdoptedCopy) { PassesSeed(6374667438); }  // R283
 
-TEST(Seeds, ASuspendedWorkerReadsRepliesFromBeforeAPause) { PassesSeedAsDrawn(1374669134); }  // R51
+TEST(Seeds, ASuspendedWorkerReadsRepliesFromBeforeAPause) { PassesSeed(1374669134); }  // R51
 
 TEST(Seeds, AnEndThatIsLostWithTheBookCancelsTheFollowers) {  // R169
-  PassesSeedAsDrawn(4374669843);
+  PassesSeed(4374669843);
 }
 
-TEST(Seeds, AStoppedCopyLeavesItsLaneEmpty) { PassesSeedAsDrawn(3049255299); }  // R35, R54
+TEST(Seeds, AStoppedCopyLeavesItsLaneEmpty) { PassesSeed(3049255299); }  // R35, R54
 
-TEST(Seeds, AReportIsLostWithTheBookBeforeItIsFinal) { PassesSeedAsDrawn(1049256817); }  // R97
+TEST(Seeds, AReportIsLostWithTheBookBeforeItIsFinal) { PassesSeed(1049256817); }  // R97
 
 TEST(Seeds, ANewSinkIsAskedAboutTheResultsOfAnUnstartedBatch) {  // R110, R172
-  PassesSeedAsDrawn(2532941567);
+  PassesSeed(2532941567);
 }
 
-TEST(Seeds, AResultLargerThanTheFreeSpaceWaitsForMore) { PassesSeedAsDrawn(1450270661); }  // R65
+TEST(Seeds, AResultLargerThanTheFreeSpaceWaitsForMore) { PassesSeed(1450270661); }  // R65
 
 TEST(Seeds, TheOnlyLargeHostGetsLargeTasksWhileItIsSetAside) {  // R116, R167
-  PassesSeedAsDrawn(1481216270);
+  PassesSeed(1481216270);
 }
 
-TEST(Seeds, AHaltStopsTheCopiesOfABatchThatHasJustEnded) { PassesSeedAsDrawn(421748761); }  // R92
+TEST(Seeds, AHaltStopsTheCopiesOfABatchThatHasJustEnded) { PassesSeed(421748761); }  // R92
 
-TEST(Seeds, AFullSpoolReturnsNoTask) { PassesSeedAsDrawn(5825685854); }  // R251
+TEST(Seeds, AFullSpoolReturnsNoTask) { PassesSeed(5825685854); }  // R251
 
-TEST(Seeds, TheTasksBehindAFullLinkMoveToIdleWorkers) { PassesSeedAsDrawn(5825691928); }  // R251
+TEST(Seeds, TheTasksBehindAFullLinkMoveToIdleWorkers) { PassesSeed(5825691928); }  // R251
 
 }  // namespace
 }  // namespace fanmill::sim

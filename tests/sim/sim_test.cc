@@ -256,15 +256,12 @@ TEST(Cluster, BringsLargeOutputsOverASlowLink) {  // R42, R64
   run.plan.batches[0].large_percent = 20;
   run.faults.results_kib_per_s = 2'048;
   EXPECT_GT(Holds(run).coverage.Of("message.Slice"), 10u);
-  run.plan.sink_flows = Flows::kAbsent;
-  EXPECT_GT(Holds(run).coverage.Of("fault.slow_large_output"), 10u);
 }
 
 TEST(Cluster, RepeatsNoResultThatWaitsOnASlowLink) {  // R31, R32
   Scenario run = Faulty(300, 60);
   run.plan.batches[0].output_bytes = 60 << 10;
   run.faults.results_kib_per_s = 512;
-  run.plan.sink_flows = Flows::kAbsent;
   const Outcome outcome = Holds(run);
   EXPECT_GT(outcome.ended, Instant{} + Seconds(10));
   EXPECT_EQ(outcome.coverage.Of("node.R31") + outcome.coverage.Of("node.R32"), 0u);

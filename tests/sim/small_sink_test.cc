@@ -169,14 +169,10 @@ TEST_F(SlowSmallSink, CompletesOutputsThatTakeLongerThanATurn) {  // R188
   Scenario run{plan_, {}, 1};
   run.faults.until = Instant{} + Seconds(1500);
   run.faults.results_kib_per_s = 256;
-  run.faults.bulk_backlog = Seconds(4);
-  for (const Flows flows : {Flows::kAlways, Flows::kAbsent}) {
-    run.plan.sink_flows = flows;
-    const Outcome outcome = Simulate(run);
-    EXPECT_EQ(outcome.failures, std::vector<std::string>());
-    EXPECT_GT(outcome.coverage.Of("node.R188"), 0u);
-    EXPECT_LT(outcome.ended, run.faults.until);
-  }
+  const Outcome outcome = Simulate(run);
+  EXPECT_EQ(outcome.failures, std::vector<std::string>());
+  EXPECT_GT(outcome.coverage.Of("node.R188"), 0u);
+  EXPECT_LT(outcome.ended, run.faults.until);
 }
 
 INSTANTIATE_TEST_SUITE_P(NoFault, SmallSink, testing::Values(Harm::kNone));

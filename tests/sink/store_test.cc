@@ -390,20 +390,6 @@ TEST_F(StoreTest, GivesTheSpaceOfASilentUploadToTheNextAttempt) {  // R188
   EXPECT_EQ(Stored(), "e");
 }
 
-TEST_F(StoreTest, LetsTheEarliestUploadOfOlderWorkersEnd) {  // R188
-  is_task_known_ = false;
-  Keep(1, pb::Hold::RETURNED, "h", 3);
-  Hold(1, pb::Hold::RETURNED, "abcd", 1);
-  Hold(1, pb::Hold::RETURNED, "efgxyz", 2);
-  for (const char* piece : {"a", "b", "c", "e", "f", "g", "x", "z"})
-    EXPECT_EQ(Put(1, piece).no_room(), "");
-  EXPECT_NE(Put(1, "y").no_room(), "");
-  rig_.Tick(Seconds(1));
-  EXPECT_EQ(Put(1, "d").no_room(), "");
-  rig_.Sync();
-  EXPECT_EQ(Stored(), "abcdh");
-}
-
 TEST_F(StoreTest, RefusesAnUploadThatWaitsForItsSendersUnreadResults) {  // R188
   RunBatch(rig_, 1, 7'500);
   RunBatch(rig_, 2, 25'000);

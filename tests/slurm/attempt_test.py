@@ -98,14 +98,6 @@ class Requeue(AttemptTest):
         self.assertIn("only itself", self.output("scontrol requeue 1; true", code=1))
         self.assert_refused(1, "inside a job", "as-slurm", "scontrol", "requeue", "1")
 
-    def test_a_requeue_fails_its_job_on_a_worker_without_marks(self):
-        for prefix in "", "srun", "FANMILL_SLURM_GROUP=":
-            job = self.sbatch("--wrap", "export FANMILL_JOB_MARKS= FANMILL_SLURM_GROUP=$$; "
-                              f"{prefix} scontrol requeue $SLURM_JOB_ID; : >done")
-            self.until(lambda: self.state(job).startswith("FAILED"))
-            self.assertIn("too old", self.read(f"slurm-{job}.out"))
-            self.assertFalse((self.folder / "done").exists())
-
     def test_the_death_of_a_worker_counts_as_a_restart(self):
         self.start_worker("doomed", 1, "--tag", "own")
         job = self.sbatch("-Cown", "--wrap", "echo ${SLURM_RESTART_COUNT-first} >>runs; "

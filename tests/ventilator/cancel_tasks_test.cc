@@ -63,7 +63,6 @@ TEST_F(CancelTasks, NamesARunningTaskUntilItsWorkerReturnsIt) {  // R154
   ASSERT_EQ(reply.holders_size(), 1);
   EXPECT_EQ(reply.holders(0).name(), "w1");
   EXPECT_EQ(reply.holders(0).silent_us(), 30'000u);
-  EXPECT_FALSE(reply.holders(0).too_old());
   for (int asks = 0; asks < 2; ++asks) {
     const pb::LeaseReply order = Reply();
     ASSERT_EQ(order.cancelled_size(), 1);
@@ -92,29 +91,6 @@ TEST_F(CancelTasks, LetsAnOkStandThatArrivesFirst) {  // R154
   EXPECT_TRUE(reply.complete());
   EXPECT_EQ(reply.tasks(), 0u);
   EXPECT_EQ(Progress(batch).ok(), 1u);
-}
-
-TEST_F(CancelTasks, RecallsFromAnOlderWorkerAndStopsItsTask) {  // R154
-  Ready(1, 2);
-  const uint32_t batch = Submit(ExecSpec(), 2);
-  const auto chunks = Chunks();
-  old_workers = {1};
-  old_revision = 0;
-  Echo(Hello(1, 2, {AsHeld(chunks.at(0)), AsHeld(chunks.at(1))}).lane());
-  Cancel(batch, 1, 2);
-  EXPECT_EQ(Sent(pb::Envelope::kRecall).size(), 1u);
-  ReportHolding(1, {.running = chunks});
-  const pb::LeaseReply order = Reply();
-  ASSERT_EQ(order.stop_size(), 1);
-  EXPECT_EQ(order.stop(0).task(), 1u);
-  EXPECT_TRUE(Sent(pb::Envelope::kRecall).empty());
-  EXPECT_FALSE(Cancel(batch, 1, 2).holders(0).too_old());
-
-  Report(1, [&](pb::LeaseReport& report) {
-    for (const pb::TaskChunk& chunk : chunks) report.add_held()->set_chunk(chunk.chunk());
-    report.add_running()->set_chunk(chunks[1].chunk());
-  });
-  EXPECT_TRUE(Cancel(batch, 1, 2).holders(0).too_old());
 }
 
 TEST_F(CancelTasks, EndsABackOffAndAllowsNoRetry) {  // R154

@@ -27,7 +27,6 @@ uint32_t OpenSealed(Rig& rig) {
 
 TEST(Heartbeats, AWaitingBatchIsQuietFromTheReplyUntilItIsMissedOrStarts) {  // R172
   Rig rig;
-  rig.controller_revision = kRevision;
   const uint32_t batch = OpenSealed(rig);
   NextHeartbeat(rig);
   pb::Heartbeat heartbeat = NextHeartbeat(rig);
@@ -46,22 +45,10 @@ TEST(Heartbeats, AWaitingBatchIsQuietFromTheReplyUntilItIsMissedOrStarts) {  // 
   EXPECT_TRUE(rig.Progress(batch).started());
 }
 
-TEST(Heartbeats, AnOlderControllerGetsAllBatchesUntilItIsUpgraded) {  // R172, R153
-  Rig rig;
-  OpenSealed(rig);
-  ReplyToHeartbeat(rig, NextHeartbeat(rig).sequence());
-  EXPECT_EQ(NextHeartbeat(rig).batches_size(), 1);
-  rig.Say(PeerId{Channel::kControl}, pb::CONTROLLER, 2,
-          [](pb::Envelope& e) { e.mutable_heartbeat_reply()->set_revision(kRevision); });
-  ReplyToHeartbeat(rig, NextHeartbeat(rig).sequence());
-  EXPECT_EQ(NextHeartbeat(rig).batches_size(), 0);
-}
-
 TEST(Heartbeats, BatchesTakeTurnsInFullHeartbeats) {  // R172
   DispatcherOptions options = RigOptions();
   options.heartbeat_bytes_max = 1;
   Rig rig(options);
-  rig.controller_revision = kRevision;
   rig.Open();
   rig.Open();
   const pb::Heartbeat first = NextHeartbeat(rig);

@@ -4,15 +4,9 @@
 namespace fanmill {
 namespace {
 
-DispatcherOptions OptionsWithFlows() {
-  DispatcherOptions options = RigOptions();
-  options.endpoints.set_has_flows(true);
-  return options;
-}
-
 // One worker with one slot, which has finished its first chunk and is sending the results.
 struct Delivering : Rig {
-  explicit Delivering(uint64_t tasks = 1) : Rig(OptionsWithFlows()) {
+  explicit Delivering(uint64_t tasks = 1) {
     hosts[1] = "far";
     Tell();
     Ready(1, 1);
@@ -125,7 +119,7 @@ TEST(Links, WaitLongerForASilentWorkerOnlyAfterALateAnswer) {  // R254
 }
 
 TEST(Links, DoubtNoOlderChunkIfTheLaneRefusesAMark) {  // R34 R218
-  Rig rig(OptionsWithFlows());
+  Rig rig;
   rig.Tell();
   const uint64_t lane = rig.Ready(1, 1);
   rig.Batch(1);

@@ -51,14 +51,6 @@ TEST_F(LiveOutput, RepliesItselfIfNoWorkerCan) {  // R157
   Ready(1, 1);
   Submit(ExecSpec(), 2);
   const pb::TaskChunk chunk = Chunks().at(0);
-  old_workers = {1};
-  old_revision = 0;
-  Echo(Hello(1, 1, {AsHeld(chunk)}).lane());
-  ReportHolding(1, {.running = {chunk}});
-  Ask(1);
-  EXPECT_EQ(Answer().state(), pb::OutputReply::NOT_RUNNING);
-  Ask(0);
-  EXPECT_EQ(Answer().state(), pb::OutputReply::WORKER_TOO_OLD);
   Ready(2, 1);
   Pass(Seconds(2));
   Ask(1);

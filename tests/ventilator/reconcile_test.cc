@@ -50,7 +50,7 @@ TEST(Report, KeepsAnUnfinishedChunkThatIsHeld) {  // R30
   EXPECT_EQ(rig.Counted("R30"), 2u);
 }
 
-TEST(Report, AsksForTheResultsAgainThatAreNotDurableInTime) {  // R31 R253
+TEST(Report, AsksForTheResultsAgainThatAreNotDurableInTime) {  // R31
   Outstanding rig(1);
   rig.ReportFinished();
   rig.Pass(Millis(900));

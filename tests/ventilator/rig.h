@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "lib/core/task_set.h"
+#include "tests/core/flow_receiver.h"
 #include "ventilator/dispatcher.h"
 
 namespace fanmill {
@@ -91,7 +92,6 @@ class Rig {
   // ---- the controller -------------------------------------------------------------------------
   pb::ClusterState state;
   std::vector<uint64_t> workers_before;  // that it welcomes the ventilator with
-  uint32_t controller_revision = 0;
   void Tell() {
     state.set_version(state.version() + 1);
     state.set_sink_epoch(sink_epoch);
@@ -102,7 +102,7 @@ class Rig {
     Say(PeerId{Channel::kControl}, pb::CONTROLLER, 1, [&](pb::Envelope& e) {
       if (first) {
         e.mutable_welcome()->set_cluster(kCluster);
-        e.mutable_welcome()->set_revision(controller_revision);
+        e.mutable_welcome()->set_revision(kRevision);
         e.mutable_welcome()->set_signal("tcp://127.0.0.1:21001");
         e.mutable_welcome()->set_heartbeat_us(1'000'000);
         *e.mutable_welcome()->mutable_state() = state;
@@ -228,6 +228,7 @@ class Rig {
   void Report(uint64_t worker, const std::function<void(pb::LeaseReport&)>& fill) {
     FromWorker(worker, [&](pb::Envelope& e) {
       e.mutable_lease_report()->set_sequence(1);
+      e.mutable_lease_report()->mutable_flow();
       e.mutable_lease_report()->set_spool_room_bytes(1 << 20);
       fill(*e.mutable_lease_report());
     });
@@ -426,11 +427,13 @@ class Rig {
       });
     }
   }
-  // Plays journal and net; everything else is kept for the test.
+  // Plays journal, net and the workers' credits; everything else is kept for the test.
   void Keep(Outbox& outbox) {
     bool written = false;
     std::vector<Message> answers;
-    for (Outgoing& outgoing : outbox.Take()) {
+    std::vector<Outgoing> said = outbox.Take();
+    const FlowReceiver::Credits credits = lanes_->Receive(now, Channel::kLane, said);
+    for (Outgoing& outgoing : said) {
       if (const auto* write = std::get_if<JournalWrite>(&outgoing.message)) {
         EXPECT_EQ(write->sequence, journal.size() + 1);
         journal.push_back({write->sequence, write->batch, false, Frame::Own(write->record)});
@@ -442,14 +445,21 @@ class Rig {
       } else if (const auto* wire = std::get_if<Wire>(&outgoing.message)) {
         heartbeats_ = std::max(heartbeats_, wire->envelope->heartbeat().sequence());
         has_asked_sink_ = has_asked_sink_ || wire->envelope->has_facts_request();
+        if (wire->envelope->has_lease_grant())
+          worker_of_[wire->envelope->lease_grant().lane()] = outgoing.to.id - 1000;
       }
       sent.push_back(std::move(outgoing));
     }
     for (const Message& answer : answers) Handle(PeerId{Channel::kNet}, answer);
+    for (const auto& entry : credits)
+      FromWorker(worker_of_.at(entry.first.id),
+                 [&](auto& e) { *e.mutable_credit() = entry.second; });
     if (reads_at_once) AnswerReads();
     if (written && durable_at_once) MakeDurable();
   }
 
+  std::unique_ptr<FlowReceiver> lanes_ = std::make_unique<FlowReceiver>();
+  std::map<uint64_t, uint64_t> worker_of_;  // by the lane
   bool joined_ = false;
   uint64_t heartbeats_ = 0;  // the sequence of the last one
   uint64_t tokens_ = 0;

@@ -1,4 +1,4 @@
-// A session whose servers have flows.
+// The flow of a session's results.
 #include "tests/worker/stage.h"
 
 namespace fanmill {
@@ -7,8 +7,7 @@ namespace {
 class SessionFlows : public ::testing::Test {
  protected:
   SessionFlows() {
-    stage_.state().mutable_sink()->set_has_flows(true);
-    stage_.state().mutable_ventilator()->set_has_flows(true);
+    stage_.sink_answers = false;
     stage_.Join();
     stage_.HearChunk(1, 0, 1);
     stage_.HearSpec(1);

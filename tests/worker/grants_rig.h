@@ -68,13 +68,6 @@ class SessionGrants : public ::testing::Test {
   const std::vector<std::string>& GpusOf(uint64_t chunk) const {
     return running_.at(chunk).grant->items.at("gpu");
   }
-  void GrantLane(uint32_t revision) {
-    pb::Envelope envelope = stage_.From(pb::VENTILATOR, kEpoch);
-    envelope.mutable_lease_grant()->set_lane(kLaneToken);
-    envelope.mutable_lease_grant()->set_endpoint("tcp://v:21150");
-    envelope.mutable_lease_grant()->set_revision(revision);
-    stage_.Hear(Channel::kLease, std::move(envelope));
-  }
   // Ends the batch, which has started `age` ago, and returns its account.
   pb::SlotAccount AccountOf(uint32_t batch, Duration age) {
     pb::BatchState& state = *stage_.state().add_batches();

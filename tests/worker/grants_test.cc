@@ -160,7 +160,6 @@ TEST_F(SessionGrants, CountsTheIdleSlotsBeforeAWideTaskAsReserved) {  // R171
 
 TEST_F(SessionGrants, CountsTheCausesThatTheVentilatorSends) {  // R156 R171
   stage_.Join();
-  GrantLane(kRevisionSharing);
   stage_.state().add_batches()->set_batch(1);
   stage_.state().mutable_batches(0)->set_started(true);
   stage_.HearState();
@@ -200,7 +199,6 @@ TEST_F(SessionGrants, CountsTheCausesThatTheVentilatorSends) {  // R156 R171
 
 TEST_F(SessionGrants, TakesNoStaleMessageForTheAnswerToItsPause) {  // R55
   stage_.Join();
-  GrantLane(kRevisionSharing);
   Define(1, 0);
   stage_.now = stage_.session.NextDeadline() + Seconds(2);
   stage_.Tick();
@@ -208,7 +206,7 @@ TEST_F(SessionGrants, TakesNoStaleMessageForTheAnswerToItsPause) {  // R55
   EXPECT_THAT(Send(1), IsEmpty());
   stage_.HearReply([](pb::LeaseReply&) {});
   EXPECT_THAT(Started(), IsEmpty());
-  GrantLane(kRevisionSharing);
+  stage_.HearGrant();
   EXPECT_THAT(Started(), IsEmpty());
   stage_.HearReply([](pb::LeaseReply& reply) { reply.set_pause(1); });
   EXPECT_THAT(Started(), ElementsAre(1));

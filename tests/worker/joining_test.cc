@@ -340,7 +340,6 @@ TEST(SessionJoining, MakesTheLeaseSocketAnewAfterALeaseOfSilence) {  // R20
 
 TEST(SessionJoining, RemindsALateVentilatorOnce) {  // R20
   Stage stage;
-  stage.state().mutable_ventilator()->set_has_flows(true);
   stage.Join();
   const auto reports_within = [&](Duration time) {
     return std::ranges::count(stage.Wait(time), "LeaseReport sequence=0 held=0 running=0");

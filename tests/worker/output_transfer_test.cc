@@ -21,7 +21,7 @@ class OutputTransferTest : public ::testing::Test {
     TaskOutcome outcome = Outcome(1, 0, pb::OK);
     outcome.out_spill = {kOutHandle, out, 5};
     if (err > 0) outcome.err_spill = {kErrHandle, err, 5};
-    EXPECT_EQ(stage_.HearOutcome(0, outcome), (Lines{kConnectsBulk, "ReadOutput offset=0"}));
+    EXPECT_EQ(stage_.HearOutcome(0, outcome), Lines{"ReadOutput offset=0"});
   }
   Lines HearRead(uint64_t offset, size_t size, uint64_t handle = kOutHandle) {
     return stage_.Hear(Channel::kExecutor, OutputRead{handle, offset, std::string(size, 'x')});
@@ -65,7 +65,7 @@ TEST_F(OutputTransferTest, CutsTheOutputThatWasReadBesideOneThatWasOnlyDropped) 
   TaskOutcome outcome = Outcome(1, 0, pb::OK, "head");
   outcome.out_spill = {0, 0, 9};
   outcome.err_spill = {kErrHandle, kPart, 0};
-  EXPECT_EQ(stage_.HearOutcome(0, outcome), (Lines{kConnectsBulk, "ReadOutput offset=0"}));
+  EXPECT_EQ(stage_.HearOutcome(0, outcome), Lines{"ReadOutput offset=0"});
   EXPECT_EQ(HearRead(0, 0, kErrHandle), Lines{"ResultChunk chunk=7:1 batch=1 tasks=0 whole"});
   EXPECT_EQ(Result().bytes(), "head");
   EXPECT_EQ(Text(Result().large(0)), "stream: 1 dropped: 9");
@@ -90,58 +90,11 @@ TEST_F(OutputTransferTest, ReadsAllOfItAgainForAResend) {  // R42
   EXPECT_EQ(Text(Result().large(0)), "stream: 1 size: 524288 parts: 2 dropped: 5");
 }
 
-TEST_F(OutputTransferTest, SendsThePartsAndTheirResultOnTheSecondConnection) {  // R64
-  Run(7);
-  ASSERT_EQ(HearRead(0, 7).size(), 2u);
-  for (const Outgoing& each : stage_.said()) EXPECT_EQ(each.to, kBulkResults);
-}
-
-TEST_F(OutputTransferTest, OpensBothConnectionsToANewSink) {  // R64
-  Run(7);
-  stage_.state().set_sink_epoch(4);
-  EXPECT_EQ(stage_.HearState(),
-            (Lines{"Connect channel=results to=\"tcp://s:21002\"", kConnectsBulk}));
-}
-
 TEST_F(OutputTransferTest, GoesOnIfOnlyASmallResultFindsNoRoom) {  // R64
   Run(2 * kPart);
   HearRead(0, kPart);
   stage_.Hear(Channel::kNet, Undeliverable{PeerId{Channel::kResults}, false});
   EXPECT_EQ(HearRead(kPart, kPart).size(), 2u);
-}
-
-TEST_F(OutputTransferTest, ReplacesASocketWithoutProgressEverMoreRarely) {  // R42
-  Run(7);
-  const auto replaces_after = [&](int seconds) {
-    stage_.now += Seconds(seconds);
-    HearRead(0, 7);
-    const Lines lines = stage_.HearVerdict(1, pb::RESEND);
-    EXPECT_EQ(std::ranges::count(lines, "Connect channel=results to=\"tcp://s:21002\""), 0);
-    return std::ranges::count(lines, kConnectsBulk) == 1;
-  };
-  EXPECT_FALSE(replaces_after(1));
-  EXPECT_FALSE(replaces_after(59));
-  EXPECT_TRUE(replaces_after(1));
-  EXPECT_FALSE(replaces_after(1));
-  EXPECT_FALSE(replaces_after(119));
-  EXPECT_TRUE(replaces_after(1));
-}
-
-TEST_F(OutputTransferTest, KeepsAFullSocketWhileItTakesParts) {  // R42
-  Run(9 * kPart);
-  const auto replaces_when_full_at = [&](uint64_t part) {
-    HearRead(part * kPart, kPart);
-    const Lines lines = stage_.Hear(Channel::kNet, Undeliverable{kBulkResults, false});
-    stage_.now += Seconds(40);
-    stage_.Tick();
-    return std::ranges::count(lines, kConnectsBulk) == 1;
-  };
-  for (uint64_t part = 0; part < 4; ++part) {
-    HearRead(part * kPart, kPart);
-    EXPECT_FALSE(replaces_when_full_at(part + 1));
-  }
-  EXPECT_FALSE(replaces_when_full_at(4));
-  EXPECT_TRUE(replaces_when_full_at(4));
 }
 
 }  // namespace

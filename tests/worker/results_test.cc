@@ -165,8 +165,8 @@ TEST(ResultPacker, CutsWhereAChunkOfResultsIsFull) {
 TEST_F(SessionResults, SendsALargeOutputInPartsBeforeItsResult) {  // R64
   stage_.HearRan(0, 1, 0, 1, Millis(10));
   stage_.HearRan(0, 1, 2, 1, Millis(10));
-  EXPECT_EQ(HearLarge(1, 1, kPart + 7), (Lines{"ResultChunk chunk=7:1 batch=1 tasks=0+1",
-                                               kConnectsBulk, "ReadOutput offset=0"}));
+  EXPECT_EQ(HearLarge(1, 1, kPart + 7),
+            (Lines{"ResultChunk chunk=7:1 batch=1 tasks=0+1", "ReadOutput offset=0"}));
   EXPECT_EQ(HearRead(0, kPart),
             (Lines{"OutputPart chunk=7:1 task=1 stream=1 part=0", "ReadOutput offset=262144"}));
   EXPECT_EQ(stage_.SaidLocal<ReadOutput>().at(0).size, 7u);
@@ -210,52 +210,9 @@ TEST_F(SessionResults, SendsAndReleasesTheLargeOutputOfADroppedChunk) {  // R40
   stage_.HearVerdict(1, pb::DROP);
   stage_.HearRan(0, 1, 0, 1, Millis(1));
   EXPECT_EQ(HearLarge(1, 1, 9),
-            (Lines{"ResultChunk chunk=7:1 batch=1 tasks=0", kConnectsBulk, "ReadOutput offset=0"}));
+            (Lines{"ResultChunk chunk=7:1 batch=1 tasks=0", "ReadOutput offset=0"}));
   EXPECT_EQ(HearRead(0, 9), (Lines{"OutputPart chunk=7:1 task=1 stream=1 part=0",
                                    "ResultChunk chunk=7:1 batch=1 tasks=1", "OutputDone"}));
-}
-
-TEST_F(SessionResults, SendsAPartAgainThatFoundNoRoom) {
-  HearLarge(1, 1, 2 * kPart);
-  stage_.Wait(SessionOptions().flush_every);
-  HearRead(0, kPart);
-  EXPECT_EQ(stage_.Hear(Channel::kNet, Undeliverable{kBulkResults, false}), Lines{});
-  EXPECT_EQ(HearRead(kPart, kPart), Lines{}) << "the answer to what was asked before";
-  EXPECT_EQ(stage_.Wait(Millis(20)),
-            (Lines{"OutputPart chunk=7:1 task=1 stream=1 part=0", "ReadOutput offset=262144"}));
-}
-
-TEST_F(SessionResults, SendsTheEndOfAnOutputAgainThatFoundNoRoom) {  // R64
-  HearLarge(1, 1, kPart);
-  stage_.Wait(SessionOptions().flush_every);
-  const Lines part_and_result = HearRead(0, kPart);
-  ASSERT_EQ(part_and_result.size(), 2u);
-  const auto refuse = [&] { stage_.Hear(Channel::kNet, Undeliverable{kBulkResults, false}); };
-  refuse();
-  refuse();
-  EXPECT_EQ(stage_.Wait(Millis(20)), part_and_result);
-  refuse();
-  EXPECT_EQ(stage_.Wait(Millis(20)), Lines{part_and_result.back()});
-  EXPECT_EQ(stage_.Wait(Millis(20)), Lines{});
-}
-
-TEST_F(SessionResults, TellsAChunkAsFinishedOnceItsLargeOutputsAreOut) {  // R30, R42
-  stage_.HearRan(0, 1, 0, 1, Millis(10));
-  stage_.HearRan(0, 1, 2, 1, Millis(10));
-  HearLarge(1, 1, 2 * kPart);
-  const auto held = [&] {
-    stage_.AskReport();
-    return Stage::Text(stage_.Said(pb::Envelope::kLeaseReport).lease_report());
-  };
-  EXPECT_EQ(held().find("held 1 finished"), std::string::npos) << held();
-  HearRead(0, kPart);
-  stage_.HearVerdict(1, pb::RESEND);
-  const Lines again = stage_.HearVerdict(1, pb::RESEND);
-  EXPECT_EQ(std::count(again.begin(), again.end(), "Connect channel=results to=\"tcp://s:21002\""),
-            1)
-      << "the chunk has small results too";
-  HearRead(kPart, kPart);
-  EXPECT_NE(held().find("held 1 finished"), std::string::npos) << held();
 }
 
 TEST_F(SessionResults, CountsWhatIsInFilesAsSpool) {  // R41

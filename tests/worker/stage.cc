@@ -24,11 +24,25 @@ Stage::Stage(SessionOptions options) : session(std::move(options)) {
   state_.mutable_sink()->set_results("tcp://s:21002");
 }
 
-Lines Stage::Step(const std::function<void(Outbox&)>& step) {
+Lines Stage::Step(const std::function<void(Outbox&)>& step, bool answers_marks) {
   Outbox outbox;
   step(outbox);
+  said_.clear();
+  while (!outbox.sent().empty()) {
+    std::vector<Outgoing> sent = outbox.Take();
+    const FlowReceiver::Credits credits =
+        sink_answers ? sink_.Receive(now, Channel::kResults, sent, answers_marks)
+                     : FlowReceiver::Credits();
+    said_.insert(said_.end(), sent.begin(), sent.end());
+    for (const auto& [to, credit] : credits) {
+      pb::Envelope envelope = From(pb::VENTILATOR, kEpoch);
+      *envelope.mutable_credit() = credit;
+      session.Handle(now, PeerId{Channel::kLease},
+                     Wire{std::make_shared<const pb::Envelope>(std::move(envelope)), {}}, outbox);
+    }
+    answers_marks = true;
+  }
   session.CheckInvariants();
-  said_ = outbox.Take();
   Lines lines;
   for (const Outgoing& outgoing : said_) lines.push_back(Describe(outgoing.message));
   return lines;
@@ -62,6 +76,12 @@ Lines Stage::Wait(Duration span) {
   now = end;
   said_ = std::move(all);
   return lines;
+}
+
+void Stage::ConfirmResults() {
+  Wait(Seconds(1) - Micros(1));
+  now += Micros(1);
+  Step([&](Outbox& outbox) { session.Tick(now, outbox); }, true);
 }
 
 void Stage::BeWelcomed(Duration after) {

@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "lib/core/task_set.h"
+#include "tests/core/flow_receiver.h"
 #include "worker/session.h"
 
 namespace fanmill {
 
 using Lines = std::vector<std::string>;
 
-inline constexpr char kConnectsBulk[] = "Connect bulk channel=results to=\"tcp://s:21002\"";
 inline constexpr uint64_t kCluster = 77;
 inline constexpr uint64_t kEpoch = 7;  // the ventilator's
 inline constexpr uint64_t kLaneToken = 50;
@@ -34,6 +34,8 @@ class Stage {
   Lines Tick();
   // Time goes on, deadline by deadline.
   Lines Wait(Duration span);
+  // A second passes, and the sink answers the mark that confirms the small results.
+  void ConfirmResults();
 
   // Welcomed, and has said so far what follows from it at once; no signal came yet.
   void BeWelcomed(Duration after = Duration{0});
@@ -74,13 +76,15 @@ class Stage {
 
   Session session;
   Instant now{Seconds(100)};
+  bool sink_answers = true;  // It joins the slices of results, and sends their credits at once.
 
  private:
-  Lines Step(const std::function<void(Outbox&)>& step);
+  Lines Step(const std::function<void(Outbox&)>& step, bool answers_marks = false);
 
   pb::ClusterState state_;
   uint64_t sequence_ = 0;
   std::vector<Outgoing> said_;
+  FlowReceiver sink_;
 };
 
 TaskOutcome Outcome(uint64_t n, uint32_t index, pb::Status status, std::string out = "");

@@ -11,8 +11,7 @@ namespace {
 class SessionWaits : public ::testing::Test {
  protected:
   SessionWaits() {
-    stage_.state().mutable_sink()->set_has_flows(true);
-    stage_.state().mutable_ventilator()->set_has_flows(true);
+    stage_.sink_answers = false;
     stage_.Join();
     StartBatch(1);
     stage_.HearChunk(1, 0, 1);
