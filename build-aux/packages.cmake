@@ -31,6 +31,13 @@ install(FILES README.md CHANGELOG.md CONTRIBUTING.md LICENSE DESTINATION ${CMAKE
 install(DIRECTORY docs examples DESTINATION ${CMAKE_INSTALL_DOCDIR} PATTERN __pycache__ EXCLUDE)
 install(FILES deploy/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy)
 install(FILES proto/PROTOCOL.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/proto)
+foreach(top archive batch build-aux cli fleet lib monitor pipeline slurm ventilator worker)
+  file(GLOB_RECURSE pages RELATIVE ${PROJECT_SOURCE_DIR} ${top}/DESIGN*.md)
+  foreach(page IN LISTS pages)
+    cmake_path(GET page PARENT_PATH folder)
+    install(FILES ${page} DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
+  endforeach()
+endforeach()
 
 # Declares a package. It contains code of the libraries that follow, whose licences ask for their notices.
 macro(fanmill_package name)

@@ -164,24 +164,25 @@ nav:
       - docs/FAULTS.md
       - docs/ZEROMQ.md
       - Design:
-          - docs/design/roles.md
-          - docs/design/storage.md
-          - docs/design/scheduling.md
-          - docs/design/batches.md
-          - docs/design/workers.md
-          - docs/design/files.md
-          - docs/design/snapshots.md
-          - docs/design/objects.md
-          - docs/design/software.md
-          - docs/design/tools.md
-          - docs/design/network.md
-          - docs/design/confinement.md
-          - docs/design/links.md
-          - docs/design/run.md
-          - docs/design/pipelines.md
-          - docs/design/fleets.md
-          - docs/design/slurm.md
-          - docs/design/monitoring.md
-          - docs/design/findings.md
-          - docs/design/libraries.md
-          - docs/design/build.md
+          - lib/core/DESIGN.md
+          - lib/journal/DESIGN.md
+          - archive/DESIGN.md
+          - ventilator/DESIGN.md
+          - batch/DESIGN.md
+          - worker/DESIGN.md
+          - lib/transfer/DESIGN.md
+          - worker/files/DESIGN-snapshots.md
+          - lib/remote/DESIGN.md
+          - lib/software/DESIGN.md
+          - worker/tool/DESIGN.md
+          - lib/net/DESIGN.md
+          - worker/files/DESIGN-confinement.md
+          - lib/core/flow/DESIGN.md
+          - cli/local/DESIGN.md
+          - pipeline/DESIGN.md
+          - fleet/DESIGN.md
+          - slurm/DESIGN.md
+          - monitor/DESIGN.md
+          - lib/report/DESIGN.md
+          - lib/api/DESIGN.md
+          - build-aux/DESIGN.md

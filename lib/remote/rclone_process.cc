@@ -31,7 +31,7 @@ constexpr Duration kRcloneWatchEvery = Millis(50);
 constexpr size_t kReplyBytesMax = size_t{1} << 30;
 constexpr int kByPidfd = 3;  // P_PIDFD, which an older libc lacks
 
-// docs/design/objects.md has the reasons for these settings.
+// lib/remote/DESIGN.md has the reasons for these settings.
 constexpr char kRcloneSettings[] =
     "rcd --rc-no-auth --rc-job-expire-duration=2s --rc-job-expire-interval=2s "
     "--rc-server-read-timeout=0 --rc-server-write-timeout=0 "

@@ -46,7 +46,7 @@ check "fanmill-cancel stops a command" as_user sh -ec 'HOME=$(mktemp -d); cd; fa
   fanmill-cancel "$(fanmill exec --detach sleep 600)"; fanmill down; rm -r "$HOME"'
 check "manual pages are compressed" gzip -t "$root"/usr/share/man/man1/fanmill*.1.gz
 check "all can read every file" test -z "$(find "$root" -path '*fanmill*' ! -type l ! -perm -o=r)"
-for file in copyright CHANGELOG.md licences/cppzmq licences/libprotobuf docs/design/storage.md; do
+for file in copyright CHANGELOG.md licences/cppzmq licences/libprotobuf lib/journal/DESIGN.md; do
   check "there is $file" test -s "$root/usr/share/doc/fanmill/$file"
 done
 for file in bash-completion/completions/fanmill zsh/vendor-completions/_fanmill; do

@@ -54,7 +54,7 @@ check "it loads only libraries of the tarball" libmicrohttpd loads_only $! "$fol
 kill $!
 check "the cluster stops" "" fanmill down
 
-[ -s "$folder/share/doc/fanmill/docs/design/storage.md" ] || fail "the design pages are missing"
+[ -s "$folder/share/doc/fanmill/lib/journal/DESIGN.md" ] || fail "the design pages are missing"
 licences=$folder/share/doc/fanmill/licences
 for library in "$folder"/lib/*; do
   package=$(awk -v file="lib/${library##*/}" '$1 == file {print $2}' "$licences/README")

@@ -50,6 +50,10 @@ def pages_named_in(path):
     return [] if "\0" in text else re.findall(name, text)
 
 
+def design_pages():
+    return {page for page in tracked(".md") if os.path.basename(page).startswith("DESIGN")}
+
+
 def pages_in(folder):
     return {page for page in tracked(".md") if os.path.dirname(page) == folder}
 
@@ -87,11 +91,11 @@ class Manual(unittest.TestCase):
                          "add each guide to tests/manual/CMakeLists.txt")
 
     def test_the_tour_links_to_every_design_page(self):
-        linked = {f"docs/{link}" for link in links_in(read(TOUR))}
-        self.assertEqual(pages_in("docs/design") - linked, set())
+        linked = {os.path.normpath(f"docs/{link}") for link in links_in(read(TOUR))}
+        self.assertEqual(design_pages() - linked, set())
 
     def test_the_code_that_the_design_names_exists(self):
-        text = "".join(map(read, [TOUR, *pages_in("docs/design")]))
+        text = "".join(map(read, [TOUR, *design_pages()]))
         files = set(re.findall(r"`([\w-]+/[\w/]+\.(?:h|cc|py|sh|proto|cmake))`", text))
         names = set(re.findall(r"`((?:[A-Z]\w+::)?[A-Z][a-z]\w+)`", text))
         self.assertGreater(min(len(files), len(names)), 50)

@@ -1,4 +1,4 @@
-// A full link slows the ring down, and does nothing else. R246 to R253
+// A full link slows the ring down, and does nothing else. R246 to R252
 #include <gtest/gtest.h>
 
 #include <algorithm>
