@@ -289,9 +289,8 @@ class Connection:
         for peer, endpoint, epoch in (
                 ("ventilator", state.ventilator.intake, state.ventilator_epoch),
                 ("sink", state.sink.facts, state.sink_epoch)):
-            if endpoint:  # A private cluster has no network, so flows would only cost time.
-                self._servers[peer] = Server(endpoint, epoch,
-                                             not self.is_private and has_flows(state, peer))
+            if endpoint:
+                self._servers[peer] = Server(endpoint, epoch, has_flows(state, peer))
         self._wish = wish
         self._current_at = time.monotonic() if revision >= REVISION else None
 
