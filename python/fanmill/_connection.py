@@ -21,7 +21,6 @@ from . import fanmill_pb2 as pb
 from ._discovery import Access
 from ._distance import Distance
 from ._errors import Error, Unavailable, printable
-from ._flow import has_flows
 from ._known import KnownBatches
 from ._link import REPEAT_S, Link, Server
 from ._sockets import Sockets
@@ -290,7 +289,7 @@ class Connection:
                 ("ventilator", state.ventilator.intake, state.ventilator_epoch),
                 ("sink", state.sink.facts, state.sink_epoch)):
             if endpoint:
-                self._servers[peer] = Server(endpoint, epoch, has_flows(state, peer))
+                self._servers[peer] = Server(endpoint, epoch)
         self._wish = wish
         self._current_at = time.monotonic() if revision >= REVISION else None
 

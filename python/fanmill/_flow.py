@@ -30,13 +30,6 @@ _REPLY_S = 0.5  # a server gets so long for a request that has arrived
 _NEW_FLOW_AFTER_S = 30.0
 
 
-def has_flows(state: pb.ClusterState, peer: str) -> bool:  # R249
-    if peer == "ventilator":
-        return state.ventilator.has_flows
-    is_relayed = state.HasField("ventilator") and not state.ventilator.acks  # R132
-    return state.sink.has_flows and (not is_relayed or state.relay_has_flows)
-
-
 class CreditWindow:
     """Decides how many bytes may be on their way, and the size of a slice."""
 
@@ -176,12 +169,6 @@ class Outflow:
         if now >= (due if self._asked_at < due else self._asked_at + _MARK_EVERY_S):
             self.mark(now)
         return False
-
-    def clear(self) -> None:
-        """Drops all messages."""
-        self._restart()
-        self.unsent.clear()
-        self.outbox.clear()
 
     def _send_next(self, now: float, most: int) -> None:
         message = self.unsent[0]

@@ -36,23 +36,23 @@ def await_message(*links: Link, descriptor: int | None = None) -> bool:
 class Server(NamedTuple):
     endpoint: str
     epoch: int = 0
-    has_flows: bool = False
 
 
 class Link:
     """A socket to the controller, the ventilator or the sink. It follows a restarted peer.
 
-    If the peer has flows, a large message moves only while the caller keeps receiving.
+    The ventilator and the sink have flows (R249), so a large message moves only while the caller
+    keeps receiving.
     """
 
     socket: Any
-    has_flows: bool
     _server: Server
     _inflow: Inflow
 
     def __init__(self, connection: Connection, peer: str) -> None:
         self._connection = connection
         self._peer = peer
+        self._is_to_controller = peer == "controller"
         self._silent_since: float | None = None
         self._checked_at = self._moved_at = -math.inf
         self._outflow = Outflow()
@@ -66,14 +66,14 @@ class Link:
         self._check_silence()
         self._sign(message)
         message.sender = self._connection.owner  # R229
-        message.takes_slices = self.has_flows
+        message.takes_slices = not self._is_to_controller
         self._connection.known.on_request(message)
         frame = b"".join([message.SerializeToString(), *fields])
-        if self.has_flows:
+        if self._is_to_controller:
+            self._send_frame(frame)
+        else:
             self._outflow.add(time.monotonic(), frame)
             self._send_outbox()
-        else:
-            self._send_frame(frame)
         return self._outflow.added
 
     def flush(self) -> None:
@@ -102,20 +102,20 @@ class Link:
         """Returns True in the middle of a large message, in either direction."""
         return bool(self._outflow.unsent or self._inflow.joined_bytes)
 
-    def window_bytes(self) -> float:
-        return self._outflow.window.size if self.has_flows else math.inf
+    def window_bytes(self) -> int:
+        return self._outflow.window.size
 
     def has_passed(self, number: int) -> bool:
         """Returns False while that message may be on its way in a flow. Poll it."""
-        has_passed = not self.has_flows or self._outflow.has_passed(time.monotonic(), number)
+        has_passed = self._outflow.has_passed(time.monotonic(), number)
         self._send_marks()
         return has_passed
 
     def may_repeat(self) -> bool:
         """Returns False while a request or a reply may be on its way in a flow. Poll it."""
         now = time.monotonic()
-        is_drained = not self.has_flows or (now > self._moved_at + REPEAT_S
-                                            and self._outflow.is_drained(now, self._moved_at))
+        is_drained = self._is_to_controller or (now > self._moved_at + REPEAT_S
+                                                and self._outflow.is_drained(now, self._moved_at))
         self._send_marks()
         return is_drained
 
@@ -226,12 +226,12 @@ class Link:
         if (now - self._checked_at <= connection.stretch(_NEW_SOCKET_AFTER_S) or self.socket.poll(0)
                 or connection.distance.may_be_connecting(self._opened_at)):
             return
-        if self._peer == "controller":
+        if self._is_to_controller:
             may_be_full = now < connection.moved_at + _STALL_S
         else:
             with contextlib.suppress(Unavailable):
                 connection.command(pb.Command.ENDPOINTS, patience=REPEAT_S)
-            may_be_full = (self.has_flows and now < self._silent_since + _STALL_S
+            may_be_full = (now < self._silent_since + _STALL_S
                            and connection.server_of(self._peer) == self._server)
         self._checked_at = time.monotonic()
         if not may_be_full or not self.socket.poll(0, zmq.POLLOUT):
@@ -243,7 +243,4 @@ class Link:
         self._server = server = self._connection.server_of(self._peer)
         self.socket = self._connection.sockets.connect(zmq.DEALER, self._peer, server.endpoint)
         self._opened_at = time.monotonic()  # until the first reply
-        self.has_flows = server.has_flows
         self._inflow = Inflow()
-        if not self.has_flows:  # an older server may have taken the place of a newer one
-            self._outflow.clear()

@@ -107,7 +107,7 @@ class Cursor:
                 if page.next != request.cursor:  # R110
                     request.cursor, request.mark = page.next, page.mark
                     request.epoch = message.epoch
-                if page.more and page.rows and self.link.has_flows:
+                if page.more and page.rows:
                     request.max_bytes = self._next_page_bytes(request.max_bytes)
                 self._send()
             return page

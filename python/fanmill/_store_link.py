@@ -18,8 +18,7 @@ AHEAD_BYTES_MAX = 32 << 20  # of the transfers that overlap, in each direction
 NAMES_MAX = 4096  # in one request
 
 _REQUESTS_MAX = 48
-_PLAIN_REQUESTS_MAX = 8  # without flows; a relay has room for so many
-_FIRST_REPEAT_S = 1.0
+_REPEAT_S = 1.0
 _ABSENCE_S = 0.2  # after a longer pause of the caller, a late reply says nothing about the link
 
 OnReply = Callable[[pb.StoreReply, "list[memoryview]"], None]  # also takes the pieces' bytes
@@ -42,14 +41,12 @@ class StoreLink:
         self._watch = watch
         self._loan = contextlib.ExitStack()
         self._asked: dict[int, _Asked] = {}
-        self._pause = _FIRST_REPEAT_S
         self._heard_at = self._received_at = self._returned_at = 0.0
 
     def has_room(self, for_pieces: bool = False) -> bool:
-        has_flows = bool(self.links) and self.links[0].has_flows
         # A flow keeps the queue short, so a second piece can fill the round trip.
-        most = max(self.window.size, 2 * PIECE_BYTES * has_flows)
-        return (len(self._asked) < (_REQUESTS_MAX if has_flows else _PLAIN_REQUESTS_MAX)
+        most = max(self.window.size, 2 * PIECE_BYTES)
+        return (len(self._asked) < _REQUESTS_MAX
                 and (not for_pieces or self.window.flying + PIECE_BYTES // 2 <= most))
 
     def ask(self, request: Request, on_reply: OnReply, size: int = 0) -> None:
@@ -57,7 +54,7 @@ class StoreLink:
         if not self.links:
             self.links = [self._loan.enter_context(self._connection.link("sink"))]
             self._heard_at = self._received_at = time.monotonic()
-            if size and self.window.shortest == math.inf and self.links[0].has_flows:
+            if size and self.window.shortest == math.inf:
                 self.ask(Request(pb.StoreRequest()), lambda *_: None)  # it measures the empty link
         request.message.request = number = next(self._connection.requests)
         self._asked[number] = _Asked(request, on_reply, size, now := time.monotonic())
@@ -75,20 +72,18 @@ class StoreLink:
         self._received_at = now
         for reply, views in link.receive_pieces():
             if asked := self._asked.pop(reply.request, None):
-                self._heard_at, self._pause = time.monotonic(), _FIRST_REPEAT_S
+                self._heard_at = time.monotonic()
                 was_absent = asked.sent_at < self._returned_at
                 self.window.on_reply(self._heard_at, asked.size,
                                      None if was_absent else self._heard_at - asked.sent_at)
                 self._watch.on_progress()
                 asked.on_reply(reply, views)
                 return True
-        if now > self._heard_at + self._connection.stretch(self._pause) and link.may_repeat():
+        if now > self._heard_at + self._connection.stretch(_REPEAT_S) and link.may_repeat():
             for number, (request, _, _, _) in self._asked.items():
                 # The next hold shows which pieces are lost.
-                self._send(Request(pb.StoreRequest(request=number))
-                           if request.pieces and link.has_flows else request)
-            # Without flows, a slow network needs ever longer pauses.
-            self._heard_at, self._pause = time.monotonic(), self._pause * 1.5
+                self._send(Request(pb.StoreRequest(request=number)) if request.pieces else request)
+            self._heard_at = time.monotonic()
         return False
 
     def close(self) -> None:

@@ -173,14 +173,12 @@ class Writer:
         elif quiet > self._quiet_max() and (
                 not self._unsaved or self.link.has_passed(self._unsaved[0][1])):
             # An empty append requests the durable count.
-            self._must_resend = bool(self._unsaved) or not self.link.has_flows
+            self._must_resend = bool(self._unsaved)
             self._send(self._append(self.durable, []))
         self._append_ready()
         return self._may_append()
 
     def _quiet_max(self) -> float:
-        if self._room and self._unsaved_bytes > APPEND_BYTES_AIM // 4 and not self.link.has_flows:
-            return 3 * REPEAT_S  # A slow link needs that for a full append.
         return REPEAT_S if self._unsaved or not self._room else _IDLE_S
 
     def _on_appended(self, reply: pb.Appended) -> None:
@@ -197,13 +195,12 @@ class Writer:
         while self._unsaved and self._unsaved[0][0].append.first < self.durable:
             self._unsaved_bytes -= self._unsaved.popleft()[0].append.ByteSize()
         # R81: Behind an append that has passed, only its loss leaves the count as it was.
-        if self._room and self._must_resend and not (has_grown and self.link.has_flows):
+        if self._room and self._must_resend and not has_grown:
             self._unsaved = collections.deque((each, self._send(each)) for each, _ in self._unsaved)
             self._may_have_gap = False
-        # R82: A full ventilator drops appends. With flows, the writer asks before it repeats them.
-        self._must_resend = not self._room and not self.link.has_flows
-        self._may_have_gap = bool(self._unsaved) and self.link.has_flows and (
-            self._may_have_gap or not self._room)
+        self._must_resend = False
+        # R82: A full ventilator drops appends. The writer asks before it repeats them.
+        self._may_have_gap = bool(self._unsaved) and (self._may_have_gap or not self._room)
         if self._may_have_gap and self._room:
             self._contact = -math.inf
 

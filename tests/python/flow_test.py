@@ -3,7 +3,7 @@ import random
 import unittest
 
 from fanmill import fanmill_pb2 as pb
-from fanmill._flow import FRAMES_MAX, WINDOW_BYTES_FIRST, Inflow, Outflow, has_flows
+from fanmill._flow import FRAMES_MAX, WINDOW_BYTES_FIRST, Inflow, Outflow
 from support import harness
 
 LARGE = random.Random(1).randbytes(300_000)
@@ -113,14 +113,6 @@ class Flows(unittest.TestCase):
             part = pb.Slice(sequence=2, number=2, size=size, offset=offset, bytes=data)
             self.assertEqual((peer.on_slice(part), peer.joined_bytes), ((True, None), 0))
             self.assertEqual(peer.on_slice(part), (False, None))
-
-    def test_an_older_relay_leaves_the_sink_without_flows(self):
-        self.assertFalse(has_flows(pb.ClusterState(), "ventilator"))
-        for acks, relay, expected in ("x", False, True), ("", False, False), ("", True, True):
-            server = pb.Endpoints(has_flows=True, acks=acks)
-            state = pb.ClusterState(ventilator=server, sink=server, relay_has_flows=relay)
-            self.assertTrue(has_flows(state, "ventilator"))
-            self.assertEqual(has_flows(state, "sink"), expected)
 
 
 if __name__ == "__main__":

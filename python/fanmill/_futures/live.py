@@ -56,7 +56,7 @@ class LiveOutput:
         now = time.monotonic()
         if now < self._due:
             return
-        if self._asked and self._link.has_flows:  # a new number would fetch the same bytes again
+        if self._asked:  # a new number would fetch the same bytes again
             if self._link.may_repeat():
                 self._ask(self._message, *self._asked)
             return
