@@ -264,8 +264,7 @@ class Cluster:
                         expect and (lambda item: micros("the result of expect", expect(item))))
         source.watches_environment = (source.runs_code and request.spec.inherits
                                       and not has_variables)
-        common = add_files(self._connection, request.spec,
-                           {**(files or {}), **own} if own else files)
+        common = add_files(request.spec, {**(files or {}), **own} if own else files)
         check = InputCheck(self._connection, request.spec)
         check.check_files(files or {})
         if software.message.HasField("files"):

@@ -89,8 +89,6 @@ class Connection:
         self._current_at: float | None = None  # of the last reply, if no server was too old
         self._wish = pb.RUN
         self._is_closed = False
-        self._all_know_files = False
-        self._ask_for_parts_at = 0.0
         try:
             self._join()
         except BaseException:
@@ -208,24 +206,6 @@ class Connection:
         if not (self._revision and self._is_far() and time.monotonic() < self._revision_until):
             self.command(pb.Command.ENDPOINTS)
         return self._revision
-
-    def all_parts_know_files(self) -> bool:
-        """Returns True if the cluster has a worker, and none of its parts is too old (R175).
-
-        The answer may be some seconds old, so that short batches need no further request.
-        """
-        if self._has_ended and not self._ask_for_parts_at:  # its worker may not have joined yet
-            self._all_know_files = self.revision() >= REVISION_FILES
-            self._ask_for_parts_at = math.inf
-        if time.monotonic() >= self._ask_for_parts_at:
-            with contextlib.suppress(Unavailable):
-                status = self.command(pb.Command.STATUS, last_of=self.owner)
-                workers = [each.revision for each in status.members
-                           if each.role == pb.WORKER and not each.gone]
-                self._all_know_files = min(status.revision, *workers or [0]) >= REVISION_FILES
-                if workers and status.revision:
-                    self._ask_for_parts_at = time.monotonic() + _PARTS_KNOWN_S
-        return self._all_know_files
 
     def is_ending(self) -> bool:
         """Returns True if the cluster is shutting down, or has shut down."""

@@ -11,9 +11,7 @@ import sys
 from typing import Any, Callable, Container, Iterator, Mapping, Union
 
 from . import fanmill_pb2 as pb
-from ._batch import require_files
 from ._checkpoints import add_checkpoints
-from ._connection import Connection
 from ._draws import SEEDS_VARIABLE
 from ._drift import Drift
 from ._environment import own_umask
@@ -183,17 +181,15 @@ def _modules_in(folders: list[str], package: str = "") -> Iterator[tuple[str, st
             yield from _modules_in(spec.submodule_search_locations or [], f"{package}{name}.")
 
 
-def add_files(connection: Connection, spec: pb.Spec, files: Files | None) -> Parcel:
-    """Returns the common files. Large values are allowed if that excludes no worker (R175)."""
+def add_files(spec: pb.Spec, files: Files | None) -> Parcel:
+    """Returns the common files. It allows large values for a tool or a handler (R175)."""
     parcel = Parcel()
     if files is not None:
-        require_files(connection)
         if spec.argv:
             spec.files.common.CopyFrom(parcel.add_list(files))
         elif files:
             raise ValueError(f"files do not apply to {spec.handler!r}, a handler of the workers")
-    is_tool = spec.handler == "tool" or spec.handler not in OWN_HANDLERS
-    if is_tool and (files is not None or connection.all_parts_know_files()):
+    if spec.handler == "tool" or spec.handler not in OWN_HANDLERS:
         spec.files.large_values = True
     return parcel
 

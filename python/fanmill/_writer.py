@@ -40,8 +40,7 @@ def pack(what: str, value: bytes, item: Any, spec: pb.Spec,
     limit = LARGE_VALUE_BYTES_MAX if spec.files.large_values else VALUE_BYTES_MAX
     if len(value) > limit:
         raise ValueError(f"{what} has {len(value)} bytes; the limit is {limit}. Pass large data in "
-                         "files, or lower the chunksize. With files={}, a function or a tool "
-                         "takes 1 GiB")
+                         "files, or lower the chunksize")
     parcel, attachment = Parcel(copy_bytes), pb.Attachment()
     if len(value) > VALUE_BYTES_MAX:
         attachment.value.CopyFrom(parcel.add(value))

@@ -6,6 +6,7 @@ import unittest
 
 import fanmill
 import rig
+from fanmill import fanmill_pb2 as pb
 from functions import read_files, same
 from support import harness
 
@@ -66,21 +67,35 @@ class Files(rig.LocalTest):
 
 
 class Restarts(rig.Test):
-    def test_a_transfer_waits_for_the_sink_and_large_values_need_a_known_worker(self):
+    def test_a_transfer_waits_for_the_sink(self):
         parts = self.enterContext(rig.Parts(self.folder))
         with parts.connect() as cluster:
             def items(batch):
                 parts.kill("sink")
                 parts.start("sink")
                 yield NOISE
-            self.assertEqual(list(cluster.map("noop", [""])), [b""])  # the worker has joined
             self.assertTrue(list(cluster.map(same, items, codec="bytes")) == [NOISE])
 
-        parts.running["worker"].terminate()
-        parts.running["worker"].wait()
-        with parts.connect() as cluster:  # the next worker may be an older one
-            self.assertRaisesRegex(ValueError, "the limit is 1048576", cluster.submit, "a", [TEXT])
-            self.assertTrue(cluster.submit("a", [TEXT], files={}).cancel())
+
+class NoWorker(rig.Test):
+    def setUp(self):
+        super().setUp()
+        self.parts = self.enterContext(rig.Parts(self.folder, has_worker=False))
+        self.cluster = self.enterContext(self.parts.connect())
+        self.value = NOISE[:2_000_000]
+
+    def test_a_batch_accepts_a_large_value_before_a_worker_has_joined(self):
+        batch = self.cluster.submit(same, [self.value], codec="bytes")
+        self.parts.start("worker")
+        self.assertTrue([result.value for result in batch.results()] == [self.value])
+
+    def test_an_executor_accepts_a_large_value_before_a_worker_has_joined(self):
+        with fanmill.Executor(cluster=self.cluster) as pool:
+            future = pool.submit(bytes, self.value)
+            rig.until(lambda: any(batch.tasks for batch in
+                                  self.cluster._connection.command(pb.Command.STATUS).batches))
+            self.parts.start("worker")
+            self.assertTrue(future.result(rig.LONG_S) == self.value)
 
 
 if __name__ == "__main__":
