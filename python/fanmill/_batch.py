@@ -7,7 +7,7 @@ from typing import Iterator
 
 from . import fanmill_pb2 as pb
 from ._codec import codec_named
-from ._connection import REVISION_FILES, Connection, ask_about, pauses
+from ._connection import Connection, ask_about, pauses
 from ._errors import Error, Timeout, printable
 from ._inputs import Inputs
 from ._nested import OpenNotice
@@ -154,7 +154,6 @@ class Batch:
 
     def _store(self, timeout: float | None) -> Store:
         self._connection.claim()
-        require_files(self._connection)
         return Store(self._connection, Watch(self._connection, self.id, timeout, self._open_notice))
 
 
@@ -167,11 +166,6 @@ def warn_of_own_folders(connection: Connection, batch: int) -> None:  # R289
                         printable(", ".join(hosts)),
                         " and perhaps others" * (len(hosts) >= _OWN_FOLDER_HOSTS_MAX),
                         "its own folder" if len(hosts) == 1 else "their own folders")
-
-
-def require_files(connection: Connection) -> None:
-    if connection.revision() < REVISION_FILES:
-        raise Error("this cluster is too old for files; update its controller, ventilator and sink")
 
 
 def cancel(connection: Connection, batch: int, timeout: float | None) -> bool:  # R92

@@ -36,7 +36,7 @@ from ._spec import Command, Tool, Work, add_files, batch_spec, codec_for, functi
 from ._stale import InputCheck
 from ._store import Store
 from ._system import IS_LINUX
-from ._terms import micros, require_terms
+from ._terms import micros
 from ._variables import VARIABLES_FILE
 from ._watch import Watch, log
 from ._writer import Source, Writer, iterate, pack
@@ -311,7 +311,6 @@ class Cluster:
         connection.claim()
         connection.server_of("ventilator")  # Its revision is known once it has joined.
         connection.require_current_servers()
-        require_terms(connection, submission.request.spec)
         try:
             self._unfinished.add(submission)
             _writers[submission] = connection
@@ -365,9 +364,6 @@ class _Submission:
             self.pid = 0
             raise Error(printable(opened.error))
         self.batch = opened.batch
-        if request.spec.no_rerun and not opened.no_rerun:  # R151
-            raise Error("the cluster runs an older version of Fanmill, which ignores no_rerun; "
-                        "run fanmill down, then fanmill up")
         return opened
 
     def send_files(self, store: Store) -> None:

@@ -26,14 +26,10 @@ from ._link import REPEAT_S, Link, Server
 from ._sockets import Sockets
 
 REVISION = 14  # kRevision of lib/core/limits.h
-REVISION_FILES = 3
-REVISION_CALLS = 5
-REVISION_SUMS = 9
 _PARTS_KNOWN_S = 10.0
 # A restart may be under way. The controller also reports a server until its successor has joined.
 _UPGRADE_S = 2.0
 _FIRST_REPLY_ROUND_TRIPS = 6
-_REVISION_KNOWN_ROUND_TRIPS = 24
 # From this round trip on, a connection opens the links of a batch in advance.
 _FAR_S = 0.01
 _BATCH_PEERS = ("ventilator", "ventilator", "sink", "sink")
@@ -85,7 +81,6 @@ class Connection:
         self.is_private = has_ended is not None
         self._servers: dict[str, Server] = (dict(model._servers) if model and model._is_far()
                                             else {"controller": Server(access.endpoint)})
-        self._revision, self._revision_until = 0, -math.inf
         self._current_at: float | None = None  # of the last reply, if no server was too old
         self._wish = pb.RUN
         self._is_closed = False
@@ -151,8 +146,6 @@ class Connection:
         reply = answer.command_reply
         self._learn(reply.state, reply.wish, reply.revision)
         self.round_trip = min(self.round_trip, time.monotonic() - began)
-        self._revision = reply.revision
-        self._revision_until = began + _REVISION_KNOWN_ROUND_TRIPS * self.round_trip
         if any(progress.only_phase for progress in reply.batches):
             reply.error = ""  # R159: the error is for older clients
         return reply
@@ -198,14 +191,6 @@ class Connection:
                 raise Error(f"cannot open or change a batch on older servers: {_oldest(status)}, "
                             f"and this client has version {__version__} (revision {REVISION}). "
                             f"Install this version {cure}")
-
-    def revision(self) -> int:
-        """Returns the lowest revision of the controller, the ventilator and the sink (R153)."""
-        for peer in "ventilator", "sink":
-            self.server_of(peer)
-        if not (self._revision and self._is_far() and time.monotonic() < self._revision_until):
-            self.command(pb.Command.ENDPOINTS)
-        return self._revision
 
     def is_ending(self) -> bool:
         """Returns True if the cluster is shutting down, or has shut down."""

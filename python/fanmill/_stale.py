@@ -11,7 +11,7 @@ import shlex
 from typing import Iterator
 
 from . import fanmill_pb2 as pb
-from ._connection import REVISION_FILES, Connection
+from ._connection import Connection
 from ._errors import Error
 from ._inputs import Block
 from ._named_words import Task
@@ -44,8 +44,7 @@ class InputCheck:
         self._unchecked = 0  # a batch that is deleted or too far back
         self._has_fetch = b"--return-to" in b" ".join(spec.argv)
         if spec.HasField("order") and not spec.allow_stale:
-            if connection.revision() >= REVISION_FILES:
-                self._read_batches()
+            self._read_batches()
         may_lack_files = bool(self._unfetched and spec.argv and not self._has_fetch)
         if may_lack_files:
             log.warning("fanmill: a file that this batch needs may be out of date: %s",

@@ -14,18 +14,8 @@ from typing import Any, Iterable, Mapping, SupportsIndex, Union
 
 from . import fanmill_pb2 as pb
 from ._batch import Batch
-from ._connection import Connection
-from ._errors import Error
-from ._offers import item_text
 from ._system import IS_LINUX, SIGNALS, host_path
 
-_REVISION_STEERING = 1
-_REVISION = 2
-_REVISION_REPEATS = 4
-_REVISION_SOFTWARE = 6
-_REVISION_MOUNTS = 7
-_REVISION_TEAM = 10
-_REVISION_SHARES = 11
 _SECONDS_MAX = 10 * 365 * 86400
 _TIMEOUT_PERCENT_MAX = 1_000_000
 _EXIT_CODE_MAX = 255
@@ -139,34 +129,6 @@ def mounted_paths(mount: Paths | None, has_container: bool) -> list[str]:
                              "path on the hosts")
         paths.append(path)
     return paths
-
-
-def require_terms(connection: Connection, spec: pb.Spec) -> None:
-    """Raises Error if the cluster would ignore a term of the spec (R153)."""
-    needs, order = spec.needs, spec.order
-    values = {"cpus": needs.cpus, "memory": needs.memory_bytes, "need": needs.items, "on": needs.on,
-              "not_on": needs.not_on, "priority": spec.priority, "max_running": spec.max_running,
-              "after": order.after, "after_any": order.after_any, "after_each": order.after_each}
-    used = {option: _REVISION for option, value in values.items() if value}
-    if spec.HasField("halt"):
-        used["halt"] = _REVISION_STEERING
-    if spec.HasField("ok_exit"):
-        used["ok_exit"] = _REVISION_REPEATS
-    if spec.HasField("software"):
-        used["software" if spec.software.folder else "container"] = _REVISION_SOFTWARE
-    if spec.software.mounts:
-        used["mount"] = _REVISION_MOUNTS
-    if spec.secrets:
-        used["secrets"] = _REVISION_TEAM
-    if needs.pin:
-        used["pin"] = _REVISION_SHARES
-    used |= {f"need with {item_text(item)}": _REVISION_SHARES
-             for item in needs.items if item.shares}
-    revision = connection.revision() if used else 0
-    for option, needed in used.items():
-        if revision < needed:
-            raise Error(f"this cluster is too old for the option {option}; update its controller, "
-                        "ventilator and sink")
 
 
 def micros(option: str, seconds: Any, least: float = 0) -> int:

@@ -48,7 +48,6 @@ class _Group:
     """Uploads whose holds fit into one request."""
 
     unsent: pb.Unsent
-    first_bytes: int  # of its first parcel, which may fill several groups
     holds: list[pb.Hold] = dataclasses.field(default_factory=list)
     parcel: Parcel = dataclasses.field(default_factory=Parcel)
     names: int = 0
@@ -91,8 +90,7 @@ class Uploader:
         while pieces := dict(itertools.islice(rest, NAMES_MAX)):
             size = sum(piece[2] for piece in pieces.values())
             if not self._joins_last(len(pieces), size):
-                self._groups.append(_Group(pb.Unsent(kind=kind, task=task, is_held=is_held),
-                                           parcel.size))
+                self._groups.append(_Group(pb.Unsent(kind=kind, task=task, is_held=is_held)))
                 self.added += 1
             group = self._groups[-1]
             group.holds.append(pb.Hold(kind=kind, task=task, names=b"".join(pieces)))
@@ -228,10 +226,6 @@ class Uploader:
             cure = ". Use map(), which reads results meanwhile"
             self.error = NoRoom(printable(reply.no_room)
                                 + cure * (reply.shortage == pb.StoreReply.UNREAD))
-        elif group.first_bytes > reply.input_bytes_max:  # an older sink does not decide that
-            self.error = NoRoom(
-                f"the files need {group.first_bytes} bytes, but the sink has only "
-                f"{reply.input_bytes_max} for inputs. Send less, or use a larger disk")
         elif now > self._refused_at + _WARN_OF_NO_ROOM_S and not self._has_warned:
             self._has_warned = True
             log.warning("fanmill: batch %d cannot send files yet: %s", self._batch,

@@ -143,7 +143,7 @@ class Shared(executor_rig.SharedTest):
         os.environ["PYTHONPATH"] += f":{folder}"
         venv.create("env", symlinks=True)
         (ticket := self.folder / "ticket").touch(0o600)
-        self.cluster._connection.revision()  # This waits for all servers.
+        rig.await_servers(self.cluster)
         ticket.write_text(rig.run("fanmill", "invite", "bob").stdout)
         guest = self.enterContext(fanmill.connect(key=ticket, patience=rig.LONG_S))
         for self.cluster, options in (self.cluster, {"software": "env"}), (guest, {}):
@@ -193,7 +193,7 @@ class Shared(executor_rig.SharedTest):
 
     def test_a_ticket_sends_only_the_variables_that_the_work_names(self) -> None:
         (ticket := self.folder / "ticket").touch(0o600)
-        self.cluster._connection.revision()  # This waits for all servers.
+        rig.await_servers(self.cluster)
         ticket.write_text(rig.run("fanmill", "invite", "bob").stdout)
         self.cluster = self.enterContext(fanmill.connect(key=ticket, patience=rig.LONG_S))
         os.environ.update({"COLOUR": "red", UNNAMED: "blue", LATE: "green"})

@@ -40,7 +40,7 @@ class Cases:
         self.hosts.mkdir()
         self.parts = self.enterContext(rig.Parts(self.folder))
         self.admin = self.enterContext(self.parts.connect())
-        self.admin._connection.revision()  # This waits for all servers.
+        rig.await_servers(self.admin)
         self.port = self.parts.open_door()
         (self.laptop / "bob.ticket").touch(0o600)
         self.write("bob.ticket", rig.run("fanmill", "invite", "bob").stdout)

@@ -39,6 +39,11 @@ def text_of(path):
     return path.read_text().strip()
 
 
+def await_servers(cluster):
+    for peer in "ventilator", "sink":
+        cluster._connection.server_of(peer)
+
+
 def is_alive(pid):
     return os.path.exists(f"/proc/{pid}")
 

@@ -22,7 +22,7 @@ class FarClient(rig.Test):
         super().setUp()
         parts = self.parts = self.enterContext(rig.Parts(self.folder))
         with parts.connect() as admin:
-            admin._connection.revision()  # This waits for all servers.
+            rig.await_servers(admin)
         port = int(parts.open_door())
         self.link = self.enterContext(
             contextlib.closing(SlowLink(("127.0.0.1", port), BYTES_PER_S)))

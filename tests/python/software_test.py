@@ -79,9 +79,6 @@ class Shared(executor_rig.SharedTest):
             self.assertRaisesRegex(ValueError, "belongs to neither", self.executor, software=True)
         self.assertRaisesRegex(TypeError, "a name or a path", self.executor, container=True)
         self.assertRaisesRegex(ValueError, "handler", self.cluster.map, "noop", [], software="env")
-        with unittest.mock.patch("fanmill._terms._REVISION_SOFTWARE", 1000):
-            self.assertRaisesRegex(fanmill.Error, "too old for the option container",
-                                   self.executor, container="lab")
         self.assertEqual(self.cluster.submit("noop", [""]).id, 1)
 
     def test_a_missing_interpreter_or_module_names_the_option(self):

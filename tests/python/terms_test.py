@@ -207,16 +207,9 @@ class Terms(rig.LocalTest):
                 return text in str(raised.exception)
             rig.until(has_reason)
 
-    def test_an_unknown_batch_and_an_older_cluster_are_refused(self):  # R153
+    def test_an_unknown_batch_is_refused(self):
         with self.assertRaisesRegex(fanmill.Error, "batch 9999"):
             self.cluster.submit(same, [1], after=9999)
-        with unittest.mock.patch("fanmill._terms._REVISION", 1000):
-            with self.assertRaisesRegex(fanmill.Error, "too old for the option priority"):
-                self.cluster.submit(same, [1], priority=1)
-        with unittest.mock.patch("fanmill._terms._REVISION_SHARES", 1000):
-            for text, options in ("pin", {"pin": True}), ("gpu=1/4", {"need": "gpu=0.25"}):
-                with self.assertRaisesRegex(fanmill.Error, f"too old for the option .*{text};"):
-                    self.cluster.submit(same, [1], **options)
 
     def test_the_example(self):
         (self.folder / "a").write_text("2\n1\n")

@@ -47,7 +47,7 @@ class Team(rig.Test):
         super().setUp()
         self.parts = self.enterContext(rig.Parts(self.folder))
         self.admin = self.enterContext(self.parts.connect())
-        self.admin._connection.revision()  # This waits for all servers.
+        rig.await_servers(self.admin)
 
     def invite(self, name, *options):
         (path := self.folder / name).touch(0o600)
@@ -164,9 +164,6 @@ class Team(rig.Test):
             with self.assertRaisesRegex((TypeError, ValueError), why) as raised:
                 self.admin.submit(SHELL, ["true"], **options)
             self.assertNotIn(value, str(raised.exception))
-        with mock.patch("fanmill._terms._REVISION_TEAM", 1000):
-            with self.assertRaisesRegex(fanmill.Error, "too old for the option secrets"):
-                self.admin.submit(SHELL, ["true"], secrets="TOKEN")
         batch = self.admin.submit(SHELL, ["echo ${#TOKEN}"], secrets=["TOKEN"])
         self.assertEqual((batch.id, json.loads(next(batch.results()).value)), (1, len(value)))
 

@@ -13,7 +13,7 @@ from typing import Any, Iterable, Iterator
 from .. import fanmill_pb2 as pb
 from .._batch import Batch
 from .._cluster import Cluster
-from .._connection import REVISION_CALLS, Connection, pauses
+from .._connection import Connection, pauses
 from .._errors import Cancelled, Error, TaskFailed, printable
 from .._function import HOME
 from .._inputs import Inputs
@@ -72,7 +72,7 @@ def detach(home: Home, intake: Intake, options: dict[str, Any], function: Any,
                              "not-started")
     with home.connect() as cluster, contextlib.ExitStack() as cleanup:
         submission = cluster._prepare(tool, items, sys.maxsize, "bytes", terms)
-        submission.request.spec.has_labels = cluster._connection.revision() >= REVISION_CALLS
+        submission.request.spec.has_labels = True
         batch = cluster._submit(submission, None)
     return batch.id
 

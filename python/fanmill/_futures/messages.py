@@ -60,7 +60,7 @@ class Setup(NamedTuple):
     sent_modules: bool
     authkey: bytes  # of multiprocessing, for the proxies of a Manager; empty: none
     calls_max: int  # of one process; 0: no limit
-    version: str = "0.1.0"  # of the package that the program has loaded; 0.1.0 omits it
+    version: str  # of the package that the program has loaded
     has_checkpoints: bool = False
 
 

@@ -115,12 +115,11 @@ class PrivatePacks(Packs):
 
 
 class SharedPacks(Packs):
-    """With `is_current`, the cluster can withdraw tasks and drop holds, so packs go ahead."""
+    """The cluster can withdraw tasks and drop holds, so packs go ahead."""
 
-    def __init__(self, backlog: Backlog, folder: BlobFolder, is_current: bool) -> None:
+    def __init__(self, backlog: Backlog, folder: BlobFolder) -> None:
         super().__init__(backlog)
         self._folder = folder
-        self._is_current = is_current
         self._unsent: Calls | None = None  # it waits for space in the sink
         self._ask_for_room_at = self._ahead_at = 0.0
         self._answered_at = time.monotonic()
@@ -131,7 +130,7 @@ class SharedPacks(Packs):
     def begin(self, store: Store, link: Link) -> None:
         self._store = store
         self._link = link
-        self._uploads = Uploads(store, self._is_current)
+        self._uploads = Uploads(store)
 
     def take(self, most: int, under_way: int) -> list[bytes]:
         """Only the last task of an append can have files. Only packs that go ahead share one."""
@@ -172,7 +171,7 @@ class SharedPacks(Packs):
         now = time.monotonic()
         if not self._weights or not self._backlog.has_waiting():
             self._ahead_at = now + _AHEAD_EVERY_S
-        if not self._is_current or now < self._ahead_at:
+        if now < self._ahead_at:
             return None
         room = min(_AHEAD_BYTES_MAX, self._store.uploader.input_bytes_max // 4 or _AHEAD_BYTES_MAX)
         silence = max(0.0, now - self._answered_at - _START_S)

@@ -13,7 +13,7 @@ from typing import Any, Callable
 
 from .. import fanmill_pb2 as pb
 from .._cluster import Cluster
-from .._connection import REVISION_CALLS, REVISION_SUMS, Connection, ask_about, pauses
+from .._connection import Connection, ask_about, pauses
 from .._errors import Cancelled, Error, Unavailable, printable
 from .._link import await_message
 from .._reader import Cursor
@@ -137,11 +137,10 @@ class Pump(threading.Thread):
         if home.is_private and self.options.get("min_workers", 1) > 1:
             raise Error("a private cluster has only one worker; drop min_workers, or pass cluster=")
         self._count_places(connection)
-        is_current = connection.revision() >= REVISION_CALLS
+        connection.server_of("sink")  # Without one, the executor fails before it takes calls.
         source: Packs = (PrivatePacks(self.backlog, home.folder.path) if home.launch.shares_folder
-                         else SharedPacks(self.backlog, home.folder, is_current))
-        with cluster._writing(self._submission(cluster, source, is_current), None) as (
-                writer, self._watch):
+                         else SharedPacks(self.backlog, home.folder))
+        with cluster._writing(self._submission(cluster, source), None) as (writer, self._watch):
             if not home.is_private:
                 folder = home.folder.path if self.first is self else ""
                 cleanup.callback(guard.start(connection, writer.batch, folder))
@@ -159,7 +158,7 @@ class Pump(threading.Thread):
             except BaseException as error:
                 self._fail(error)  # the cancel of the batch may take some seconds
                 raise
-        if is_current and source.taken:
+        if source.taken:
             self._await_tools(connection, writer.batch)
 
     def _await_turn(self) -> None:
@@ -176,7 +175,7 @@ class Pump(threading.Thread):
                 raise self._kill_error
             time.sleep(_TURN_S)
 
-    def _submission(self, cluster: Cluster, source: Any, is_current: bool) -> Any:
+    def _submission(self, cluster: Cluster, source: Any) -> Any:
         home, options = self.home, dict(self.options)
         starts_early = home.launch.has_initializer and options.get("task_timeout") is not None
         self._answers = AnswerReader(AnswerLoader(home.folder.path, home.notices),
@@ -185,10 +184,9 @@ class Pump(threading.Thread):
         submission = cluster._prepare(tool, [], sys.maxsize, "bytes", options)
         submission.source, spec = source, submission.request.spec
         submission.is_stopped = lambda: bool(self._kill_error)
-        spec.drops_values = spec.has_labels = spec.awaits_tools = is_current
-        spec.costs_only_rank = is_current and not home.launch.shares_folder
-        if spec.files.large_values:  # R225
-            spec.files.summed_values = cluster._connection.revision() >= REVISION_SUMS
+        spec.drops_values = spec.has_labels = spec.awaits_tools = True
+        spec.costs_only_rank = not home.launch.shares_folder
+        spec.files.summed_values = True  # R225
         if spec.max_running and self.first is not self:
             spec.limit_of = self.first.opened.result()
         return submission

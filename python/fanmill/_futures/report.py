@@ -48,7 +48,7 @@ def make_report(connection: Connection, batch: int, counts: Counts, withdrawn: i
         page, why_no_page = _make_page(connection, batch), ""
     except (Error, OSError) as error:
         page, why_no_page = "", str(error)
-    unreported = max(0, withdrawn - tasks.withdrawn)  # The controller may be behind, or older.
+    unreported = max(0, withdrawn - tasks.withdrawn)  # The controller may be behind.
     return CallReport(**{**vars(tasks), **vars(counts)}, html=page, why_no_page=why_no_page,
                       tasks=tasks.ok + max(0, tasks.failed - unreported))
 

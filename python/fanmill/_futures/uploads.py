@@ -23,11 +23,10 @@ def reference_to(blob: Blob) -> Reference:
 
 
 class Uploads:
-    """Gives each blob a hold of its own. An old sink cannot drop those: `can_drop` is False."""
+    """Gives each blob a hold of its own."""
 
-    def __init__(self, store: Store, can_drop: bool) -> None:
+    def __init__(self, store: Store) -> None:
         self._store = store
-        self._can_drop = can_drop
         self._references: weakref.WeakKeyDictionary[Blob, Reference] = weakref.WeakKeyDictionary()
         self._numbers = itertools.count(1)
         self._holds: dict[str, int] = {}  # by the name of the blob
@@ -58,7 +57,7 @@ class Uploads:
             except NoRoom as error:
                 refusal = str(error)  # the error itself would keep the blobs in a cycle
             idle = self._holds.keys() - self._users.keys() - by_name.keys()
-            if not (idle and self._can_drop):
+            if not idle:
                 if refusal and not self._names:
                     raise NoRoom(refusal)
                 return None
@@ -81,24 +80,24 @@ class Uploads:
 
     def flush(self) -> None:
         """Frees the space of the blobs that are gone, and of unused ones if an upload waits."""
-        if self._store.uploader.is_refused and self._can_drop:
+        if self._store.uploader.is_refused:
             self._dead += self._holds.keys() - self._users.keys()
         while self._dead:
             self._whole.discard(name := self._dead.popleft())
             with contextlib.suppress(KeyError):
                 self._dropped.append(pb.Hold(kind=pb.Hold.COMMON, task=self._holds.pop(name)))
         dropped, self._dropped = self._dropped, []
-        if dropped and self._can_drop:
+        if dropped:
             self._store.drop(dropped)
 
     def _try_send(self, blob: Blob, overlaps: bool) -> bool:
         if blob not in self._references:
             self._references[blob] = reference_to(blob)
             weakref.finalize(blob, self._dead.append, blob.name).atexit = False
-        if blob.name in self._whole or not (self._can_drop or blob.is_shared):
+        if blob.name in self._whole:
             return True
-        parcel, hold = self._references[blob].unsent, self._holds.setdefault(
-            blob.name, next(self._numbers) if self._can_drop else 0)
+        parcel = self._references[blob].unsent
+        hold = self._holds.setdefault(blob.name, next(self._numbers))
         if parcel and overlaps:
             self._store.uploader.add(parcel, hold=hold)
         elif parcel and not self._store.try_send(parcel, hold):
