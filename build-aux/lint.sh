@@ -78,7 +78,7 @@ fi
 
 py=$(new '*.py')
 if [ -n "$py" ]; then
-  need flake8 mypy protobuf-compiler python3-zmq
+  need flake8 mypy protobuf-compiler python3-zmq python3-zstandard
   echo "$py" | lint flake8 flake8 --max-line-length=100
   echo "$py" | grep -v '^tests/\|^python/' >"$build/typed" || true
   # The package is checked whole, with the types of its generated messages.

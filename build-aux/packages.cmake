@@ -97,8 +97,8 @@ fanmill_package(python3-fanmill)
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_SECTION python)
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_ARCHITECTURE all)
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_DEPENDS
-    "python3 (>= 3.10), python3-cloudpickle, python3-protobuf, python3-zmq")
-set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_RECOMMENDS "fanmill, libzstd1")
+    "python3 (>= 3.10), python3-cloudpickle, python3-protobuf, python3-zmq, python3-zstandard")
+set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_RECOMMENDS "fanmill")
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/python3-fanmill/postinst
     ${CMAKE_CURRENT_LIST_DIR}/python3-fanmill/prerm)
 set(CPACK_DEBIAN_PYTHON3-FANMILL_PACKAGE_CONTROL_STRICT_PERMISSION ON)

@@ -6,7 +6,7 @@
 build_packages="g++ cmake ninja-build pkg-config protobuf-compiler libprotobuf-dev libzmq3-dev
   cppzmq-dev libabsl-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libsqlite3-dev libtomlplusplus-dev
   libmicrohttpd-dev nettle-dev libzstd-dev libarchive-dev libdeflate-dev libutf8proc-dev
-  python3-zmq python3-protobuf python3-cloudpickle"
+  python3-zmq python3-protobuf python3-cloudpickle python3-zstandard"
 test_packages="libgtest-dev libgmock-dev python3 python3-pil iproute2 openssh-client openssh-server
   busybox-static nodejs git libfaketime nftables procps mold curl make python3-joblib python3-numpy
   python3-pytest jq"

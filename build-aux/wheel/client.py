@@ -11,7 +11,6 @@ from pathlib import Path
 from make import ROOT, pack, run, write_metadata
 
 TAG = "py3-none-any"
-ZSTD = 'zstandard; python_version < "3.14"'  # later versions of Python bring their own
 
 
 def main(build: Path, out: Path) -> None:
@@ -22,7 +21,7 @@ def main(build: Path, out: Path) -> None:
         info = Path(tree, f"fanmill-{version}.dist-info")
         (info / "licenses").mkdir(parents=True)
         shutil.copy(ROOT / "LICENSE", info / "licenses")
-        write_metadata(info, version, TAG, ZSTD)
+        write_metadata(info, version, TAG)
         pack(Path(tree), info / "RECORD", wheel)
     print(wheel)
 

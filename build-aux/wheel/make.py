@@ -37,7 +37,6 @@ def main(build: Path, tarball: Path, out: Path) -> None:
         programs = [path for path in (data / "bin").iterdir() if path.name != "fanmill-cancel"]
         run("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/../{LIBRARIES}", *programs)
         tag = f"py3-none-manylinux_2_{old_glibc.adapt(programs, libraries)}_{platform.machine()}"
-        (libraries / "libzstd.so").rename(tree / "fanmill/libzstd.so")  # only Python loads it
 
         write_metadata(info, version, tag)
         wheel = out / f"{name}-{tag}.whl"
@@ -50,7 +49,7 @@ def run(*command: str | Path) -> str:
 
 
 def copy_libraries(tarball: Path, libraries: Path, licences: Path) -> None:
-    """Takes all libraries of the unpacked tarball except glibc, and adds zstd."""
+    """Takes all libraries of the unpacked tarball except glibc."""
     shutil.copytree(tarball / "share/doc/fanmill/licences", licences / "libraries",
                     ignore=shutil.ignore_patterns("libc6"))
     shutil.copy(ROOT / "LICENSE", licences)
@@ -62,21 +61,18 @@ def copy_libraries(tarball: Path, libraries: Path, licences: Path) -> None:
     text = "\n".join(lines).replace("tarball", "wheel").replace("lib/", f"{LIBRARIES}/")
     readme.write_text(f"""{text}
 
-The Python package has libzstd.so, with the notice of libzstd-dev. The libraries may name older
-symbol versions of glibc than Debian's files do; see build-aux/wheel/ in the source of Fanmill.
+The libraries may name older symbol versions of glibc than Debian's files do; see build-aux/wheel/
+in the source of Fanmill.
 """)
-    # Under its usual name, it would also serve the other modules of a Python process.
-    run("patchelf", "--set-soname", "libfanmill-zstd.so", "--output", libraries / "libzstd.so",
-        run("gcc", "-print-file-name=libzstd.so.1").strip())
 
 
-def write_metadata(info: Path, version: str, tag: str, *further_packages: str) -> None:
+def write_metadata(info: Path, version: str, tag: str) -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     licences = info / "licenses"
     fields = ["Metadata-Version: 2.4", f"Name: {project['name']}", f"Version: {version}",
               f"Summary: {project['description']}",
               f"Requires-Python: {project['requires-python']}",
-              *(f"Requires-Dist: {each}" for each in [*project["dependencies"], *further_packages]),
+              *(f"Requires-Dist: {each}" for each in project["dependencies"]),
               *(f"License-File: {path.relative_to(licences)}" for path in files_below(licences)),
               "Description-Content-Type: text/markdown", "",
               (ROOT / project["readme"]).read_text("utf-8")]

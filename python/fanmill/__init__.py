@@ -41,10 +41,10 @@ else:
             raise AttributeError(f"module 'fanmill' has no attribute {name!r}")
         _check_version()
         if name == "Executor":
-            _require("fanmill.Executor", "zmq", "google.protobuf", "cloudpickle")
+            _require("fanmill.Executor", "zmq", "google.protobuf", "zstandard", "cloudpickle")
             from ._futures.executor import Executor
             return Executor
-        _require(f"fanmill.{name}", "zmq", "google.protobuf")
+        _require(f"fanmill.{name}", "zmq", "google.protobuf", "zstandard")
         from . import _batch, _cluster, _parcel, _result, _spec
         return (vars(_batch) | vars(_cluster) | vars(_parcel) | vars(_result) | vars(_spec))[name]
 
@@ -83,7 +83,7 @@ def _check_version() -> None:
 def _check_client(call: str) -> None:
     refuse_while_loading(call)
     _check_version()
-    _require(f"fanmill.{call}()", "zmq", "google.protobuf")
+    _require(f"fanmill.{call}()", "zmq", "google.protobuf", "zstandard")
 
 
 def _require(user: str, *modules: str) -> None:

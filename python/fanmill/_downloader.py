@@ -16,7 +16,7 @@ from ._store_link import AHEAD_BYTES_MAX, NAMES_MAX, StoreLink
 from ._store_wire import Request
 from ._system import IS_LINUX
 from ._window import NEAR_BYTES_MAX
-from ._zstd import decompressor
+from ._zstd import decompress
 
 _HUGE_PAGE_BYTES = 2 << 20
 _MAPPED_BYTES_MIN = 4 * _HUGE_PAGE_BYTES
@@ -123,7 +123,7 @@ class Downloader:
         for at, (download, name, offset, size) in enumerate(asked[:len(views) or None]):
             piece: bytes | memoryview = views[at] if views else b""
             if piece and reply.pieces[at].is_compressed:
-                piece = decompressor()(bytes(piece), PIECE_BYTES)
+                piece = decompress(bytes(piece), PIECE_BYTES)
             if len(piece) != size or not matches_name(piece, name):
                 download.is_lost = True
                 self._unasked = collections.deque(

@@ -26,7 +26,7 @@ with fanmill.Executor(1) as pool:
   echo "ok: Fanmill works in $1"
 }
 
-create "$work/python" python=3.10 pip cloudpickle protobuf pyzmq
+create "$work/python" python=3.10 pip cloudpickle protobuf pyzmq zstandard
 python/bin/python -m venv --without-pip --system-site-packages venv
 # shellcheck disable=SC2086  # the words are a command
 if PKG_CONFIG_LIBDIR=/none venv/bin/python -m $install "$root" >failure 2>&1; then

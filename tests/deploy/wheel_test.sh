@@ -22,7 +22,7 @@ root=$work/root
 make_busybox "$root"
 add_alice "$root"
 quietly micromamba create -q -y --no-pyc -p "$root/python" --relocate-prefix /python -c conda-forge \
-  python pip cloudpickle protobuf pyzmq sysroot_linux-64=2.28 "$@"
+  python pip cloudpickle protobuf pyzmq zstandard sysroot_linux-64=2.28 "$@"
 mv "$root"/python/*-conda-linux-gnu/sysroot/lib64 "$root"
 chmod a+rX "$root/python"
 install -m 644 "$wheel" "${wheel%-manylinux*}-any.whl" "$root"

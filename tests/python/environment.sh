@@ -14,7 +14,7 @@ case $2 in
     trap 'rm -rf "$work"' EXIT
     trap 'exit 130' HUP INT TERM
     micromamba create -qy -p "$work/conda" -c conda-forge --override-channels --no-pyc "python=$2" \
-      cloudpickle protobuf pyzmq nomkl pytorch-cpu jax 'jaxlib=*=cpu*' \
+      cloudpickle protobuf pyzmq zstandard nomkl pytorch-cpu jax 'jaxlib=*=cpu*' \
       dask-core ipython joblib matplotlib-base mpmath pandas pyarrow scikit-learn tqdm xarray
     python=$work/conda/bin/python
     ;;

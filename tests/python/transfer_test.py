@@ -13,6 +13,7 @@ import executor_rig
 import fanmill
 import numpy
 import rig
+import zstandard
 from executor_rig import call, values
 from fanmill import _pieces, _store_wire, _window, _zstd
 from fanmill import fanmill_pb2 as pb
@@ -80,7 +81,14 @@ class Pieces(rig.Test):
             (parcel := Parcel()).add(self.folder / name)
             piece, = puts_of(parcel)[0].put
             self.assertEqual(piece.is_compressed, name == "b.py")
-        self.assertEqual(_zstd.decompressor()(piece.bytes, PIECE_BYTES), text)
+        self.assertEqual(_zstd.decompress(piece.bytes, PIECE_BYTES), text)
+
+    def test_a_damaged_or_oversized_frame_has_no_bytes(self):
+        for has_size in True, False:
+            frame = zstandard.ZstdCompressor(write_content_size=has_size).compress(bytes(1000))
+            self.assertEqual(_zstd.decompress(frame, 1000), bytes(1000))
+            for wrong, most in (frame, 999), (frame[:-1], 1000), (b"no frame", 1000):
+                self.assertEqual(_zstd.decompress(wrong, most), b"")
 
     def test_refuses_a_file_of_the_user_that_has_changed_and_an_own_one_that_is_cut(self):
         path = self.folder / "noise"

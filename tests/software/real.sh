@@ -23,7 +23,7 @@ cp -rL "$1/python" "$copy"
 (cd "$root" && cp -r --parents tests/{schedulers,software,python/software_grid.py} build-aux/image "$copy")
 
 micromamba create -qy -p "$copy/conda" -c conda-forge --override-channels python=3.12 scikit-learn file pytest \
-  pyzmq protobuf cloudpickle pip setuptools hatchling editables
+  pyzmq protobuf cloudpickle zstandard pip setuptools hatchling editables
 
 # project NAME BACKEND PACKAGE_FOLDER: installs an editable package.
 project() {
@@ -39,7 +39,7 @@ project hatched hatchling.build hatched
 
 # Unlike wheels, Debian's extensions load many libraries of the system.
 /usr/bin/python3 -m venv --without-pip "$copy/venv"
-cp -rL /usr/lib/python3/dist-packages/{sklearn,scipy,numpy,joblib,threadpoolctl.py,zmq,google,cloudpickle} \
+cp -rL /usr/lib/python3/dist-packages/{sklearn,scipy,numpy,joblib,threadpoolctl.py,zmq,google,cloudpickle,zstandard} \
   "$copy"/venv/lib/*/site-packages
 "$copy/conda/bin/python" -m venv "$copy/venv-of-conda"
 chmod -R a+rX "$copy"

@@ -13,7 +13,7 @@ trap 'rm -rf "$copy"' EXIT
 chmod 755 "$copy"
 cp -r "$here" "$here/../software" "$copy"
 micromamba create -qy -p "$copy/conda" -c conda-forge --override-channels --no-pyc python=3.14 nomkl pytorch-cpu numpy \
-  pyzmq protobuf cloudpickle pip setuptools
+  pyzmq protobuf cloudpickle zstandard pip setuptools
 site=$copy/conda/lib/python3.14/site-packages
 cp "$1"/bin/fanmill{,-controller,-ventilator,-sink,-worker,-relay} "$copy/conda/bin"
 cp -rL "$1/python/fanmill" "$site"

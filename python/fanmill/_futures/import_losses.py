@@ -29,7 +29,7 @@ from .values.modules import is_users
 
 _SOURCES_MAX = 32  # A new process imports more modules faster than this one reads their sources.
 # These packages change files only through Python's functions, which the shield replaces.
-_SHIELDED = {*sys.stdlib_module_names, "numpy", "fanmill", "zmq", "google"} - {
+_SHIELDED = {*sys.stdlib_module_names, "numpy", "fanmill", "zmq", "google", "zstandard"} - {
     "ctypes", "_ctypes", "importlib", "runpy"}
 _TICK_S = 0.05  # of the clocks for the times of files and of processes
 _SUFFIXES = tuple(importlib.machinery.EXTENSION_SUFFIXES)
