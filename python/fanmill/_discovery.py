@@ -256,6 +256,8 @@ def _load_key(path: str) -> tuple[tuple[bytes, bytes], Ticket | None]:
         text = os.read(file, _KEY_FILE_BYTES_MAX).removeprefix(codecs.BOM_UTF8)
     finally:
         os.close(file)
+    if b"\0" in text:
+        raise Error(f"{refusal}: it contains a NUL byte; if it is UTF-16, convert it with iconv")
     if looks_like_ticket(text):
         ticket = parse_ticket(path, text)
         return (zmq.curve_public(ticket.secret_key), ticket.secret_key), ticket

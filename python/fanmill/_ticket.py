@@ -1,7 +1,6 @@
 """Reads the line that `fanmill invite` prints, by the rules of lib/net/ticket.cc."""
 from __future__ import annotations
 
-import codecs
 import dataclasses
 import re
 from typing import Callable
@@ -30,7 +29,7 @@ class Ticket:
 
 
 def looks_like_ticket(text: bytes) -> bool:
-    return _MARK in text.replace(b"\0", b"")  # UTF-16 has these zeros.
+    return _MARK in text
 
 
 def refuse_pasted_ticket(argument: str) -> None:
@@ -46,8 +45,6 @@ def parse_ticket(path: str, text: bytes) -> Ticket:
         cure = cure or "copy the whole line that fanmill invite has printed"
         return Error(f"cannot use the ticket {path!r}: {why}; {cure}")
 
-    if text.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        raise refusal("it is UTF-16 text", "save it as UTF-8")
     # Mail programs wrap and quote lines, and turn blanks into no-break spaces.
     words = re.findall(rb"[^ \t\r\n]+", text.replace(b">", b"").replace(b"\xc2\xa0", b" "))
     starts = [at for at, word in enumerate(words[:-1])
