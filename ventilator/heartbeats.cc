@@ -1,6 +1,5 @@
 #include "ventilator/heartbeats.h"
 
-#include "lib/core/limits.h"
 #include "lib/core/range_algebra.h"
 #include "ventilator/callers.h"
 #include "ventilator/intake/room.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/core/limits.h"
 #include "lib/core/range_algebra.h"
 #include "lib/core/task_set.h"
 

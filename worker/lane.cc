@@ -363,7 +363,7 @@ void Lane::Report(Instant now, uint64_t sequence, Outbox& outbox, uint64_t probe
   report.set_lane_through(through_);
   report.set_draining(leaving_.wish() != pb::RUN);
   report.set_spool_room_bytes(results_.SpoolRoom());
-  results_.DescribeFlow(now, report);
+  results_.flow().Describe(now, *report.mutable_flow());
   report.set_paused(paused_);
   if (paused_) report.set_pause(pauses_);
   reported_ = now;

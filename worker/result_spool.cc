@@ -104,12 +104,6 @@ bool ResultSpool::Settle(Instant now, Duration lease, Outbox& outbox) {
   return has_news;
 }
 
-bool ResultSpool::OnCredit(Instant now, const pb::Credit& credit) {
-  return flow_.OnCredit(now, credit, accounts_);
-}
-
-void ResultSpool::ForgiveStall(Instant now) { flow_.outflow().ForgiveStall(now); }
-
 void ResultSpool::Discard(HeldChunk& chunk, Outbox& outbox) {
   flow_.outflow().Withdraw(chunk.id());
   DropResults(chunk, outbox);
@@ -152,10 +146,6 @@ uint64_t ResultSpool::DescribeChunks(
     if (IsSending(chunk.chunk())) chunk.set_is_sending(true);  // R30
   };
   return held_.Describe(with_tasks, add_sending, held);
-}
-
-void ResultSpool::DescribeFlow(Instant now, pb::LeaseReport& report) const {
-  flow_.Describe(now, *report.mutable_flow());
 }
 
 RangeSet ResultSpool::Overflowing() const {

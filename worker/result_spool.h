@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <deque>
 #include <string>
-#include <utility>
 
 #include "lib/core/random.h"
 #include "worker/held_chunks.h"
@@ -35,10 +34,6 @@ class ResultSpool {
   // Deletes the results of a forsaken chunk, and the chunk itself unless a slot has tasks of it.
   void Discard(HeldChunk& chunk, Outbox& outbox);
   void OnOutputRead(Instant now, const OutputRead& read, Outbox& outbox);
-  // Returns false if the credit belongs to another flow.
-  bool OnCredit(Instant now, const pb::Credit& credit);
-  // No credit could arrive until now.
-  void ForgiveStall(Instant now);
 
   // Sends what may go now. Returns true if the ventilator needs a report at once.
   bool Settle(Instant now, Duration lease, Outbox& outbox);
@@ -46,12 +41,8 @@ class ResultSpool {
   // As HeldChunks::Describe.
   uint64_t DescribeChunks(bool with_tasks,
                           google::protobuf::RepeatedPtrField<pb::HeldChunk>* held) const;
-  void DescribeFlow(Instant now, pb::LeaseReport& report) const;
   uint64_t SpoolRoom() const;
-  // These three are as in ResultFlow.
-  RangeSet HeldBack() const { return flow_.held_back(); }
-  void SetUploads(SlowUploads uploads) { flow_.SetUploads(std::move(uploads)); }
-  RangeSet TakeBlocked() { return flow_.TakeBlocked(); }
+  ResultFlow& flow() { return flow_; }
   // The results of these batches take no room, so that other owners' tasks can run. R231
   RangeSet& yielding() { return yielding_; }
   Instant NextDeadline() const;

@@ -102,7 +102,8 @@ std::optional<Message> Session::Join(Instant now, PeerId from, const Wire& wire,
   if (!member_.IsOurs(envelope.cluster())) return std::nullopt;
   // Marks on the lane go on even if the lease socket is dead.
   if (from.channel == Channel::kLease || envelope.slice().number() != 0) lane_.OnFlow(now);
-  if (envelope.has_credit() && results_.OnCredit(now, envelope.credit())) return std::nullopt;
+  if (envelope.has_credit() && results_.flow().OnCredit(now, envelope.credit(), accounts_))
+    return std::nullopt;
   return conversations_.Receive(now, from, wire, outbox);
 }
 
@@ -124,13 +125,13 @@ void Session::NoticePause(Instant now) {  // R55
   member_.Excuse(pause);
   departure_.ExtendDeadlines(pause);
   lane_.Pause(now, pause);
-  results_.ForgiveStall(now);
+  results_.flow().outflow().ForgiveStall(now);
 }
 
 // What follows from whatever has just happened.
 void Session::Settle(Instant now, Outbox& outbox) {
-  tasks_.FreeSlots(now, results_.TakeBlocked(), outbox);
-  if (!lane_.granted()) results_.ForgiveStall(now);
+  tasks_.FreeSlots(now, results_.flow().TakeBlocked(), outbox);
+  if (!lane_.granted()) results_.flow().outflow().ForgiveStall(now);
   if (results_.Settle(now, lane_.lease(), outbox)) lane_.ReportSoon();
   tasks_.Feed(now, lane_.granted() && !lane_.paused() && leaving_.wish() == pb::RUN, outbox);
   if (tasks_.TakeBackIfDue(now, outbox)) lane_.ReportSoon();

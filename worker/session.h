@@ -50,7 +50,7 @@ class Session final : public Node {
   std::optional<Message> Join(Instant now, PeerId from, const Wire& wire, Outbox& outbox);
   // Sets the batches that wait for an object store, with the reasons. R224
   void SetStalls(Instant now, std::map<uint32_t, std::string> stalls);
-  void SetUploads(SlowUploads uploads) { results_.SetUploads(std::move(uploads)); }
+  void SetUploads(SlowUploads uploads) { results_.flow().SetUploads(std::move(uploads)); }
   // Sets the CPUs for later pinned tasks. Without any, those tasks are not pinned. R243
   void SetCpus(std::vector<LogicalCpu> cpus) { tasks_.SetCpus(std::move(cpus)); }
 

@@ -104,7 +104,7 @@ void TaskFlow::Feed(Instant now, bool may_start, Outbox& outbox) {
   start_due_ = kNever;
   if (!may_start) return;
   const bool full = results_.SpoolRoom() == 0;  // R41: chunks that have begun go on, to free room
-  const RangeSet held_back = results_.HeldBack();
+  const RangeSet held_back = results_.flow().held_back();
   while (const auto start = schedule_.Next(now, held_, full, held_back)) Hand(now, *start, outbox);
   start_due_ = schedule_.NextStart(now);
   if (lacking_ == schedule_.lacking()) return;

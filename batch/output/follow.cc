@@ -19,7 +19,6 @@
 #include "lib/client/details_reader.h"
 #include "lib/client/outage.h"
 #include "lib/client/status.h"
-#include "lib/core/limits.h"
 #include "lib/core/range_algebra.h"
 #include "lib/core/status_macros.h"
 #include "lib/os/clock.h"

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "batch/input/array_range.h"
 #include "lib/client/value_reader.h"
-#include "lib/core/limits.h"
 #include "lib/core/range_set.h"
 
 namespace fanmill::cli {

@@ -31,7 +31,6 @@
 #include "lib/client/batch_writer.h"
 #include "lib/client/connection.h"
 #include "lib/command/live_output.h"
-#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/core/status_macros.h"
 #include "lib/os/clock.h"

@@ -11,7 +11,6 @@
 #include "cli/batch/task_log.h"
 #include "fleet/hosts/fleet_hosts.h"
 #include "lib/client/value_reader.h"
-#include "lib/core/limits.h"
 #include "lib/flags/checks.h"
 #include "lib/terminal/command.h"
 

@@ -7,7 +7,6 @@
 #include "batch/options/batch_names.h"
 #include "batch/submit/steering.h"
 #include "lib/client/await.h"
-#include "lib/core/limits.h"
 #include "lib/core/names.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"

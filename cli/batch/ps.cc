@@ -14,7 +14,6 @@
 #include "lib/client/activity_reader.h"
 #include "lib/client/result_reader.h"
 #include "lib/core/count_text.h"
-#include "lib/core/limits.h"
 #include "lib/core/names.h"
 #include "lib/terminal/command.h"
 #include "lib/terminal/stdout.h"

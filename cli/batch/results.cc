@@ -19,7 +19,6 @@
 #include "lib/client/store.h"
 #include "lib/client/value_reader.h"
 #include "lib/core/handlers.h"
-#include "lib/core/limits.h"
 #include "lib/terminal/command.h"
 
 namespace fanmill::cli {

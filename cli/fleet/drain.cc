@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "fleet/record/cluster_record.h"
 #include "fleet/up_plan.h"
 #include "lib/client/await.h"

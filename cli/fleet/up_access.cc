@@ -12,7 +12,6 @@
 #include "fleet/jobs/fleet_jobs.h"
 #include "fleet/record/door_record.h"
 #include "lib/core/count_text.h"
-#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/net/free_ports.h"
 #include "lib/net/keys.h"

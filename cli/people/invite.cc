@@ -8,7 +8,6 @@
 #include "cli/people/administration.h"
 #include "fleet/record/cluster_settings.h"
 #include "fleet/record/door_record.h"
-#include "lib/core/limits.h"
 #include "lib/net/knock.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"

@@ -2,9 +2,7 @@
 
 #include "lib/api/arguments.h"
 #include "lib/api/errors.h"
-#include "lib/core/limits.h"
 #include "lib/core/printable.h"
-#include "lib/os/clock.h"
 
 namespace fanmill::client {
 

@@ -15,7 +15,6 @@
 #include "lib/command/shell_quote.h"
 #include "lib/command/template.h"
 #include "lib/core/handlers.h"
-#include "lib/core/limits.h"
 #include "lib/core/printable.h"
 #include "lib/files/paths.h"
 

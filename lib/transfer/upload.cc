@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "lib/core/size_text.h"
 #include "lib/core/status_macros.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"

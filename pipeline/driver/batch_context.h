@@ -13,7 +13,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "lib/core/limits.h"
 #include "pipeline/driver/site.h"
 
 namespace fanmill::pipeline {

@@ -10,7 +10,6 @@
 #include "lib/client/await.h"
 #include "lib/client/connection.h"
 #include "lib/client/job_records.h"
-#include "lib/core/limits.h"
 #include "lib/core/range_algebra.h"
 #include "lib/os/clock.h"
 #include "lib/os/process.h"

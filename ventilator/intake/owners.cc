@@ -4,7 +4,6 @@
 #include <string>
 
 #include "lib/core/access.h"
-#include "lib/core/sharing.h"
 
 namespace fanmill::ventilator {
 namespace {

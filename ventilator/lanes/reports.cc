@@ -332,12 +332,6 @@ Row Reports::JudgeReported(Instant now, Lane& lane, const pb::HeldChunk& held) {
   } else if (RangeSet::Unpack(held.unfinished(), chunk.tasks.size(), &unfinished)) {
     lane.SetUnfinished(chunk, unfinished.size());
   }
-  if (!held.finished()) {
-    // Large outputs on their way out: the time to miss them begins when they are through, and that
-    // is to be seen soon.
-    if (chunk.finished) lanes_.Changed(now, lane);
-    chunk.finished_at = now;
-  }
   TakeReturned(now, lane, chunk, held);
   lanes_.RemoveIfEmpty(lane, found);
   if (!lane.chunks.contains(held.chunk())) return Row::kDropUnknown;

@@ -186,7 +186,6 @@ absl::Status HostCache::Download(const Request& request, std::vector<Fetch>& fet
   if (!got.ok()) return got;
   for (const auto& [file, key, partial, peer_bytes] : fetches) {
     const std::string path = JoinPath(folder_, partial->name());
-    // A worker of revision 3 may give its tasks a link to the entry.
     fchmod(partial->fd(), S_IRUSR);
     SetModified(partial->fd(), file->modified_ns());
     Remember(key, {Stamp::Of(partial->fd()), key, true, peer_bytes});
