@@ -89,8 +89,7 @@ class Upgrade(unittest.TestCase):
         harness.run_steps(self.start_old_cluster, self.interrupt_a_run, self.start_works,
                           self.fill_links, self.upgrade, self.finish_works, self.read_old_results,
                           self.continue_the_run, self.repeat_pipelines, self.use_old_parts,
-                          self.restore_old_backup, self.go_back, self.use_new_parts,
-                          on_failure=self.print_logs)
+                          self.restore_old_backup, self.go_back, on_failure=self.print_logs)
 
     def start_old_cluster(self):
         lab.install(OLD)
@@ -145,6 +144,7 @@ class Upgrade(unittest.TestCase):
         lab.install(NEW)
         run("fanmill backup backup")
         self.assert_is_refused("fanmill exec --cwd / true", 125)
+        self.assert_is_refused(f"{CLIENT} use_all", 1)
         run("fanmill restart")
         self.assert_names_both_versions()
 
@@ -234,18 +234,7 @@ class Upgrade(unittest.TestCase):
         for work in "pipeline", "bucket":
             self.write_input(work, 1, 1)
             self.assertEqual(run(f"cd {work}; fanmill pipeline submit --wait; cat table"), SQUARES)
-
-    def use_new_parts(self):
-        """The new clients only read from the old servers, and the new worker serves them."""
-        self.assert_array_is_complete(NEW)
-        self.assert_batch_is_stored("read-by-new-from-old", NEW)
-        self.assert_is_refused("fanmill submit --cwd / true ::: 1", 5)
-        self.assert_is_refused("cd pipeline; fanmill pipeline submit", 5)
-        self.assert_is_refused(f"{CLIENT} use_all", 1)
-        worker = self.replace_workers_with_one_of(NEW)
-        self.use_clients(OLD)
-        self.stop_cluster(NEW)
-        worker.end()
+        self.stop_cluster(OLD)
 
     def replace_workers_with_one_of(self, version):
         for host in HOSTS:

@@ -10,13 +10,13 @@
 namespace fanmill::sim {
 namespace {
 
-Outcome Passes(const Scenario& run) {
+Outcome PassesRun(const Scenario& run) {
   Outcome outcome = Simulate(run);
   EXPECT_EQ(outcome.failures, std::vector<std::string>());
   return outcome;
 }
 
-Outcome PassesSeed(uint64_t seed) { return Passes(Scenario::FromSeed(seed)); }
+Outcome PassesSeed(uint64_t seed) { return PassesRun(Scenario::FromSeed(seed)); }
 
 // If a change of the messages makes a seed miss its state, other events of its plan soon reach it.
 Scenario WithEvents(uint64_t seed, uint64_t events) {
@@ -72,7 +72,7 @@ TEST(Seeds, ADrainSparesTheWorkerThatGetsTheNumberAfterARestore) {  // R131
 }
 
 TEST(Seeds, TheResultsOfABatchOutliveItsLostReport) {  // R97
-  const Outcome outcome = Passes(WithEvents(391989221, 3));
+  const Outcome outcome = PassesRun(WithEvents(391989221, 3));
   EXPECT_GT(outcome.coverage.Of("seen.report_lost"), 0u);
 }
 

@@ -17,6 +17,7 @@ class DroppedValues : public testing::Test, public SteeringRig {
     for (size_t i = 0; i < values.size(); ++i) AppendPayloads(batch_, i, {values[i]});
     StartBatch(batch_);
     chunks_ = Chunks();
+    std::ranges::sort(chunks_, {}, &pb::TaskChunk::chunk);  // A large one arrives later.
     ASSERT_EQ(chunks_.size(), values.size());
   }
   void End(const List& tasks) {

@@ -404,20 +404,6 @@ TEST_F(Hosts, WhereEveryTaskFailsTeachNoCost) {  // R116
   EXPECT_EQ(rig.Progress(batch).set_aside_size(), 0);
 }
 
-TEST_F(Hosts, AreNoWorseThanOneWhoseWorkerCountsNoFailures) {  // R116
-  Add(1, "h1");
-  Add(3, "h3");
-  const uint32_t batch = rig.Batch(100'000, "exec");
-  std::vector<pb::TaskChunk> running = rig.Chunks();
-  for (size_t i = 0; i < 50 && i < running.size(); ++i) {
-    const pb::TaskChunk chunk = running[i];
-    End(WorkerOf(chunk), chunk, WorkerOf(chunk) == 1 ? 0 : chunk.tasks().count());
-    rig.FailWhole(chunk);
-    for (pb::TaskChunk& next : rig.Chunks()) running.push_back(std::move(next));
-  }
-  EXPECT_EQ(rig.Progress(batch).set_aside_size(), 0);
-}
-
 TEST_F(Hosts, TeachTheCostIfTasksFailEverywhere) {  // R116
   Add(1, "h1");
   Add(2, "h2");

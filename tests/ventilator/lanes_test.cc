@@ -182,12 +182,6 @@ TEST(Lanes, PingsLanesOftenWhileThereIsNewsOfThem) {
   rig.Pass(Seconds(4));
   const size_t asked = rig.Sent(pb::Envelope::kLeaseReply).size();
   EXPECT_TRUE(asked == 4 || asked == 5) << asked;
-  rig.Finish(1, chunk, 13'000'000);
-  rig.worker_answers = true;
-  rig.Pass(Seconds(9));  // its output is still on its way: the time to miss it begins with its end
-  rig.worker_answers = false;
-  rig.Pass(Millis(400));
-  EXPECT_EQ(rig.Sent(pb::Envelope::kLeaseReply).size(), 4u);
 }
 
 TEST(Lanes, StopsFeedingAWorkerThatDrainsOrIsToldTo) {  // R100

@@ -26,6 +26,15 @@ struct Outstanding : Rig {
     Facts({});  // the sink lives
     Report(1, [&](pb::LeaseReport& report) { Hold(report, 0, true); });
   }
+  void ReportStalled() {
+    Pass(Seconds(1));
+    Facts({});
+    Report(1, [&](pb::LeaseReport& report) {
+      Hold(report, 0, true);
+      report.mutable_held(0)->set_is_sending(true);
+      report.mutable_flow()->set_stalled_us(Seconds(60).count());
+    });
+  }
   pb::HeldChunk Held(size_t index, bool finished) const {
     pb::HeldChunk held;
     held.set_chunk(chunks[index].chunk());
@@ -72,8 +81,8 @@ TEST(Report, MissesNoResultsWhileLargeOutputsAreOnTheirWay) {  // R30
     rig.Pass(Millis(100));
     rig.Facts({});  // the sink lives
     rig.Report(1, [&](pb::LeaseReport& report) {
-      rig.Hold(report, 0);
-      report.mutable_held(0)->mutable_unfinished();  // none is
+      rig.Hold(report, 0, true);
+      report.mutable_held(0)->set_is_sending(true);
     });
   }
   EXPECT_EQ(rig.Counted("R31") + rig.Counted("R32"), 0u);
@@ -108,12 +117,11 @@ TEST(Report, AsksForNothingAgainWhileTheSinkItselfIsSilent) {  // R31
   EXPECT_EQ(rig.Reply().verdicts_size(), 0);
 }
 
-TEST(Report, GivesTheTasksToOthersWhenResultsStayUndurableForALease) {  // R32
+TEST(Report, GivesTheTasksToOthersWhenTheFlowOfResultsStalls) {  // R32
   Outstanding rig(1, 1);
   rig.Ready(2, 1);
   for (int i = 0; i < 70 && rig.Counted("R32") == 0; ++i) {
-    rig.Pass(Millis(100));
-    rig.ReportFinished();
+    rig.ReportStalled();
     rig.Report(2, [](pb::LeaseReport&) {});
   }
   const auto again = rig.Chunks();
@@ -128,8 +136,7 @@ TEST(Report, GivesTheTasksToOthersWhenResultsStayUndurableForALease) {  // R32
 TEST(Report, FeedsALaneAgainOnceAProbeCameThrough) {  // R32
   Outstanding rig(1, 1);
   for (int i = 0; i < 70 && rig.Counted("R32") == 0; ++i) {
-    rig.Pass(Millis(100));
-    rig.ReportFinished();
+    rig.ReportStalled();
   }
   ASSERT_EQ(rig.Counted("R32"), 1u);
   rig.CancelBatch(rig.batch);
@@ -163,13 +170,15 @@ TEST(Report, HandsOutAgainWhatIsNotHeldThoughItArrived) {  // R33
   EXPECT_EQ(rig.Counted("redelivered"), 1u);
 }
 
-TEST(Report, HandsOutAgainALeaseLaterWhatNeverArrived) {  // R34
+TEST(Report, HandsOutAgainWhatTheStalledLaneHasNotDelivered) {  // R34
   Outstanding rig(2);
   const auto nothing = [](pb::LeaseReport&) {};
-  rig.Pass(Seconds(3));
-  rig.Report(1, nothing);
-  EXPECT_TRUE(rig.Chunks().empty());
-  rig.Pass(Millis(2100));
+  for (int second = 0; second < 15; ++second) {
+    rig.Pass(Seconds(1));
+    rig.Report(1, nothing);
+  }
+  EXPECT_EQ(rig.Counted("R34"), 0u);
+  rig.Pass(Seconds(2));
   rig.Report(1, nothing);
   EXPECT_TRUE(rig.Chunks().empty());  // a lane that loses chunks is probed before it gets more
   rig.Echo(rig.lane);

@@ -151,12 +151,11 @@ TEST_F(SessionHolding, TakesAChunkThatComesTwiceOnce) {  // R4
   EXPECT_EQ(stage_.Counted("chunk_again"), 1u);
 }
 
-TEST_F(SessionHolding, ResendsAndTheSecondTimeOnANewSocket) {  // R31 R42
+TEST_F(SessionHolding, ResendsAConfirmedResultEachTime) {  // R31 R42
   for (const uint32_t index : {0u, 1u, 2u, 3u}) stage_.HearRan(index % 2, 1, index, 1, Seconds(1));
   const std::string result = "ResultChunk chunk=7:1 batch=1 tasks=0..3 whole";
-  EXPECT_EQ(stage_.HearVerdict(1, pb::RESEND), Lines{result});
-  EXPECT_EQ(stage_.HearVerdict(1, pb::RESEND),
-            (Lines{"Connect channel=results to=\"tcp://s:21002\"", result}));
+  stage_.ConfirmResults();
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(stage_.HearVerdict(1, pb::RESEND), Lines{result});
 }
 
 TEST_F(SessionHolding, GivesUnstartedTasksBackFromTheEndOfItsQueue) {  // R35 R43

@@ -334,7 +334,8 @@ TEST(SessionJoining, MakesTheLeaseSocketAnewAfterALeaseOfSilence) {  // R20
   for (const std::string& line : lines) {
     if (line.find("lease") != line.npos || line.find("Lease") != line.npos) lease.push_back(line);
   }
-  EXPECT_EQ(lease, (Lines{"Connect channel=lease to=\"tcp://v:21004\"",
+  EXPECT_EQ(lease, (Lines{"LeaseReport sequence=0 held=0 running=0",
+                          "Connect channel=lease to=\"tcp://v:21004\"",
                           "LeaseHello number=4 slots=2 held=0"}));
 }
 

@@ -292,7 +292,8 @@ TEST_F(SessionLeaving, StartsNothingAfterAPauseUntilItIsAnswered) {  // R55
   EXPECT_EQ(stage_.HearReply([](pb::LeaseReply& reply) { reply.set_ask(true); }),
             Lines{"LeaseReport sequence=2 held=1 running=1 paused"})
       << "a ping may have waited in a buffer all the time";
-  EXPECT_EQ(stage_.HearReply([](pb::LeaseReply&) {}), Lines{"RunTasks slot=0 tasks=1"});
+  EXPECT_EQ(stage_.HearReply([](pb::LeaseReply& reply) { reply.set_pause(1); }),
+            Lines{"RunTasks slot=0 tasks=1"});
 }
 
 TEST_F(SessionLeaving, NoticesAPauseOfALeaseThoughNothingWasDue) {  // R55

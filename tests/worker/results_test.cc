@@ -58,6 +58,7 @@ TEST_F(SessionResults, SendsPartOfAChunkThatGoesOnAfterAWhile) {  // R67
   stage_.HearRan(1, 1, 1, 1, Millis(10));
   EXPECT_EQ(stage_.HearRan(0, 1, 2, 1, Millis(10)),
             Lines{"ResultChunk chunk=7:1 batch=1 tasks=1..2"});
+  stage_.ConfirmResults();
   EXPECT_EQ(stage_.HearVerdict(1, pb::RESEND), (Lines{"ResultChunk chunk=7:1 batch=1 tasks=0",
                                                       "ResultChunk chunk=7:1 batch=1 tasks=1..2"}));
 }
@@ -168,7 +169,7 @@ TEST_F(SessionResults, SendsALargeOutputInPartsBeforeItsResult) {  // R64
   EXPECT_EQ(HearLarge(1, 1, kPart + 7),
             (Lines{"ResultChunk chunk=7:1 batch=1 tasks=0+1", "ReadOutput offset=0"}));
   EXPECT_EQ(HearRead(0, kPart),
-            (Lines{"OutputPart chunk=7:1 task=1 stream=1 part=0", "ReadOutput offset=262144"}));
+            (Lines{"ReadOutput offset=262144", "OutputPart chunk=7:1 task=1 stream=1 part=0"}));
   EXPECT_EQ(stage_.SaidLocal<ReadOutput>().at(0).size, 7u);
   EXPECT_EQ(HearRead(kPart, 7), (Lines{"OutputPart chunk=7:1 task=1 stream=1 part=1",
                                        "ResultChunk chunk=7:1 batch=1 tasks=1"}));
@@ -211,8 +212,8 @@ TEST_F(SessionResults, SendsAndReleasesTheLargeOutputOfADroppedChunk) {  // R40
   stage_.HearRan(0, 1, 0, 1, Millis(1));
   EXPECT_EQ(HearLarge(1, 1, 9),
             (Lines{"ResultChunk chunk=7:1 batch=1 tasks=0", "ReadOutput offset=0"}));
-  EXPECT_EQ(HearRead(0, 9), (Lines{"OutputPart chunk=7:1 task=1 stream=1 part=0",
-                                   "ResultChunk chunk=7:1 batch=1 tasks=1", "OutputDone"}));
+  EXPECT_EQ(HearRead(0, 9), (Lines{"OutputDone", "OutputPart chunk=7:1 task=1 stream=1 part=0",
+                                   "ResultChunk chunk=7:1 batch=1 tasks=1"}));
 }
 
 TEST_F(SessionResults, CountsWhatIsInFilesAsSpool) {  // R41
