@@ -46,12 +46,12 @@ TEST(Seeds, ALeapOfTheClockMakesACopySeemOlder) {  // R149
 }
 
 TEST(Seeds, ABatchReachesItsEndAgainAfterTheBookIsLost) {  // R97
-  const Outcome outcome = PassesSeed(1163028769);
+  const Outcome outcome = PassesSeed(1163059947);
   EXPECT_GT(outcome.coverage.Of("seen.end_lost"), 0u);
 }
 
 TEST(Seeds, TheFollowersOfAPrunedAndForgottenBatchAreCancelled) {  // R170
-  const Outcome outcome = PassesSeed(1163030161);
+  const Outcome outcome = PassesRun(WithEvents(1163030161, 17));
   EXPECT_GT(outcome.coverage.Of("seen.cancelled_after_each"), 0u);
 }
 
@@ -82,7 +82,7 @@ TEST(Seeds, NoTaskRunsAgainBecauseTheSinkOftenLacksRoomForAMoment) {  // R32
 }
 
 TEST(Seeds, AWorkerThatIsCutOffBeforeAPauseArrivesMayStartTasks) {  // R51, R155
-  const Outcome outcome = PassesSeed(690218823);
+  const Outcome outcome = PassesRun(WithEvents(690218823, 275));
   EXPECT_GT(outcome.coverage.Of("seen.start_while_cut_off"), 0u);
 }
 
