@@ -86,7 +86,7 @@ set_property(DIRECTORY PROPERTY FANMILL_HEAT test)
 add_parts(sim command controller core daemon details flags fleet fuzz journal net process report sink
           ventilator worker)
 if(NOT FANMILL_SANITIZE)
-  add_parts(api chaos containers deploy findings gang loop manual schedulers slurm stories team ways NEEDS ${programs})
+  add_parts(api chaos containers deploy findings gang loop manual release schedulers slurm stories team ways NEEDS ${programs})
   add_dependencies(part-findings diskfault)
   add_dependencies(part-team diskfault without_calls)
 endif()
