@@ -1,6 +1,7 @@
 """The state of each release opens whole, and its unfinished work ends.
 
 make_state.py describes the archives in states/. `-k NAME` selects an archive.
+The state of the first release is in tests/cluster/stored_data_test.cc.
 """
 import json
 import pathlib
