@@ -121,7 +121,7 @@ class StoredState:
         self.assertEqual(run(f"fanmill results -k {self.batches['unfinished']}"), UNFINISHED_OUTPUT)
         self.assertEqual(starts("unfinished"), [*range(3, 9)])
 
-    def test_runs_resume_with_the_rules_of_their_input(self):
+    def test_runs_resume_and_a_pipeline_reuses_its_results(self):
         for name, stored in self.notes["runs"].items():
             with self.subTest(name):
                 rest = run(f"fanmill continue {stored['number']}")
@@ -129,10 +129,10 @@ class StoredState:
                 self.assertEqual(starts(name), [*range(1, len(starts(name)) + 1)])
         failed = self.notes["failed_run"]
         self.assertEqual(run(f"fanmill continue {failed['number']} --failed"), failed["cured"])
+        if (HOME / "pipeline/drawn").exists():
+            self.check_pipeline()
 
-    def test_a_pipeline_reuses_its_results(self):
-        if not (HOME / "pipeline/drawn").exists():
-            return
+    def check_pipeline(self):
         drawn = run("cat pipeline/drawn/{a,b}")
         self.assertEqual(run("cd pipeline; fanmill pipeline run; cat joined"), drawn)
         edited = run("cd pipeline; echo c >in/b; fanmill pipeline run; cat joined")
