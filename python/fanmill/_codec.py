@@ -86,10 +86,14 @@ def _chunk_to_json(chunk: list[Any]) -> bytes:
 
 def _from_json(data: bytes) -> Any:
     try:
-        text = data.decode().strip(" \t\n\r")
+        text = data.decode()
         value, end = _scan(text, 0)
-        if end < len(text):
-            raise ValueError(f"extra data at character {end}")
-        return value
-    except (ValueError, StopIteration, SystemError) as error:  # SystemError: `json` is not loaded
-        raise ValueError(f"the value {data[:60]!r} is not JSON") from error
+        if end == len(text):
+            return value
+    except Exception:  # json.loads() skips white space, and explains what is invalid
+        pass
+    import json
+    try:
+        return json.loads(data)
+    except ValueError as error:
+        raise ValueError(f"the value {data[:60]!r} is not JSON: {error}") from None

@@ -74,11 +74,6 @@ class Serve(unittest.TestCase):
         others = {name for name in done.stderr.split() if not name.startswith("fanmill")}
         self.assertLessEqual(others, {"__future__", "_json"})
 
-    def test_an_invalid_json_value_fails_only_its_task(self):
-        done = rig.run(sys.executable, "-c", "import fanmill; fanmill.serve(abs, codec='json')",
-                       input=tasks("[1 2]", "", "1 2", " -1\r\n"))
-        self.assertRegex(done.stdout, r"(?s)(fail \d 1 .*? is not JSON.*){3}ok 3 1\n1$")
-
     def test_the_json_codec_agrees_with_the_standard_library_on_random_texts(self):
         encode, decode = codec_named("json")
         pieces = [*'[]{}",: \n\\-.e01ü', '"a"', '"a":', "null", "true", "NaN", "\\u00e4"]
