@@ -80,6 +80,7 @@ std::string CauseText(std::string text, pb::Status status, uint32_t attempt, std
 
 std::string OwnError(const client::Result& result) {
   const std::string_view whole = LastErrorLine(result.err);
+  if (result.error_line.empty() && result.note == pb::NO_NOTE) return std::string(whole);
   const std::string line = LinePattern(result.error_line).Text();
   const bool is_cut = line.ends_with("...") && whole.starts_with(line.substr(0, line.size() - 3));
   return is_cut ? std::string(whole) : line;

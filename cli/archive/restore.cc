@@ -201,7 +201,6 @@ absl::Status WriteState(const RestoreOptions& options, const verify::BackupIndex
   if (status.ok()) status = ReplaceFile(marker, "");
   if (status.ok()) status = RemoveRestored(state);
   if (status.ok()) status = RestoreFiles(options, index, /*of_roles=*/false);
-  if (status.ok()) status = record->Migrate();
   if (status.ok()) status = AdaptToMachine(*record);
   if (status.ok()) status = RestoreFiles(options, index, /*of_roles=*/true);
   if (status.ok()) status = backup::SyncContents(state, index.files);

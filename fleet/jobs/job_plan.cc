@@ -117,7 +117,7 @@ JobPlan JobPlan::Parse(const std::string& text) {
 
 std::optional<JobPlan> RecordedJobs(const std::string& state) {
   for (const char* file : {"/slurm", "/scheduler"}) {
-    const std::string text = RecordText(state + file);
+    const std::string text = MigratedText(state + file, "worker");
     if (text.empty()) continue;
     JobPlan plan = JobPlan::Parse(text);
     std::error_code ignored;

@@ -16,7 +16,6 @@
 #include "fleet/record/door_record.h"
 #include "fleet/record/record_file.h"
 #include "fleet/record/record_machine.h"
-#include "lib/core/status_macros.h"
 #include "lib/net/address.h"
 #include "lib/net/own_cluster.h"
 #include "lib/net/people.h"
@@ -67,7 +66,7 @@ absl::StatusOr<FileDescriptor> LockRecord(const std::string& state,
 // Skips lines of earlier versions, which are no hosts.
 std::vector<Host> ReadHosts(const std::string& path) {
   std::vector<Host> hosts;
-  for (const std::string& line : RecordLines(path)) {
+  for (const std::string& line : MigratedLines(path)) {
     const std::optional<Host> host = ParseHost(line).value_or(std::nullopt);
     if (host.has_value()) (void)AppendHost(*host, hosts);
   }
@@ -112,29 +111,10 @@ absl::StatusOr<ClusterRecord> ClusterRecord::Open(const std::string& state,
     if (absl::Status here = CheckMachine(state); !here.ok()) return here;
   }
   ClusterRecord record(state, *std::move(lock));
-  if (absl::Status migrated = record.Migrate(); !migrated.ok()) return migrated;
   record.processes_ = RecordedProcesses(state);
   record.hosts_ = RecordedHosts(state);
   record.reached_hosts_ = RecordedReachedHosts(record.state());
   return record;
-}
-
-// Up to 0.3.0, the options --cache* and --serve* stood where still older releases did not read
-// them.
-absl::Status ClusterRecord::Migrate() const {
-  static constexpr struct {
-    const char *file, *before, *after;
-  } kChanges[] = {{kHostFile, " #newer: ", " "},
-                  {"/reached_hosts", " #newer: ", " "},
-                  {"/settings", "\nnewer_option ", "\nworker_option "},
-                  {"/slurm", "\nnewer_option ", "\nworker "},
-                  {"/scheduler", "\nnewer_option ", "\nworker "}};
-  for (const auto& [file, before, after] : kChanges) {
-    std::string text = "\n" + RecordText(state_ + file);
-    if (absl::StrReplaceAll({{before, after}}, &text) == 0) continue;
-    RETURN_IF_ERROR(ReplaceFile(state_ + file, text.substr(1)));
-  }
-  return absl::OkStatus();
 }
 
 void ClusterRecord::AllowInterruption() const {

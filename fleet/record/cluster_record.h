@@ -42,8 +42,6 @@ class ClusterRecord {
   static absl::StatusOr<ClusterRecord> Open(const std::string& state,
                                             const std::function<bool()>& wait = {},
                                             Machine machine = Machine::kOfCluster);
-  // Rewrites the files of an earlier release. Open does that, and a restore repeats it.
-  absl::Status Migrate() const;
   // From now on, a process that wants the record sends SIGTERM to this one.
   void AllowInterruption() const;
 

@@ -120,7 +120,7 @@ ClusterSettings ClusterSettings::Parse(const std::vector<std::string>& lines) {
 }
 
 ClusterSettings RecordedSettings(const std::string& state) {
-  const std::vector<std::string> lines = RecordLines(state + kSettingsFile);
+  const std::vector<std::string> lines = MigratedLines(state + kSettingsFile, "worker_option");
   auto settings = ClusterSettings::Parse(lines);
   if (lines.empty()) {
     const auto workers =

@@ -82,6 +82,9 @@ absl::Status CheckNoTicketText(std::string_view words) {
 }
 
 absl::StatusOr<KeyPair> ParseTicket(std::string_view text) {
+  if (text.find('\0') != text.npos)
+    return absl::InvalidArgumentError(
+        "it contains a NUL byte; if it is UTF-16, convert it with iconv");
   const absl::StatusOr<std::vector<std::string>> found = FindTicketWords(text);
   if (!found.ok()) return found.status();
   const std::vector<std::string>& words = *found;

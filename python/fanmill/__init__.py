@@ -94,8 +94,8 @@ def _require(user: str, *modules: str) -> None:
     except ModuleNotFoundError as missing:
         packages = [name.replace("zmq", "pyzmq") for name in names]
         raise ModuleNotFoundError(
-            f"{user} needs {' and '.join(packages)}, and {sys.executable} lacks {missing.name}. "
-            f"Use /usr/bin/python3 with Debian's python3-{' and python3-'.join(names)}, "
+            f"{user} needs {', '.join(packages)}, and {sys.executable} lacks {missing.name}. "
+            f"Use /usr/bin/python3 with Debian's python3-{', python3-'.join(names)}, "
             f"or run: {sys.executable} -m pip install {' '.join(packages)}",
             name=missing.name) from None
     from . import _protobuf  # noqa: F401

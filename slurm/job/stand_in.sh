@@ -10,7 +10,8 @@ fm_requeue() {
     *) fm_refuse "a job can requeue only itself; use: scontrol requeue \$SLURM_JOB_ID" ;;
   esac
   [ -z "$fm_no_requeue" ] || fm_fail "job $SLURM_JOB_ID was submitted with --no-requeue; submit it with --requeue"
-  true >"${FANMILL_JOB_MARKS:?}.requeue" || fm_refuse "cannot write to ${FANMILL_JOB_MARKS%/*}; free some space there"
+  : "${FANMILL_JOB_MARKS:=$FANMILL_FILES/mark}" # The script may have dropped the variable.
+  true >"$FANMILL_JOB_MARKS.requeue" || fm_refuse "cannot write to ${FANMILL_JOB_MARKS%/*}; free some space there"
 }
 
 # fm_broadcast [-f] [-p] SOURCE COPY: the job has only this host.

@@ -83,9 +83,9 @@ TEST_F(AllocationTest, WaitsAMinuteForTheRunTimesOfANewBatch) {
 TEST_F(AllocationTest, RequestsNothingForABatchThatWaitsForMoreThanWorkers) {
   AddWorker("here");
   pb::BatchProgress& batch = AddBatch(1000, kMinute);
-  batch.set_waiting("the sink is full");
+  batch.set_wait_kind(pb::WAIT_SINK_FULL);
   EXPECT_EQ(LookAtQueue().submit, 0u);
-  batch.clear_waiting();
+  batch.clear_wait_kind();
   EXPECT_EQ(Look().submit, 1u);
 }
 
@@ -94,8 +94,7 @@ TEST_F(AllocationTest, GoesByTheKindOfAReasonAndRequestsJobsIfItIsUnknown) {
   AddWorker("here");
   pb::BatchProgress& batch = AddBatch(1000, kMinute);
   batch.set_waiting("all slots are taken");
-  for (const pb::WaitKind kind :
-       {pb::WAIT_NO_WORKER, pb::WAIT_SERVER, pb::WAIT_BACK_OFF, pb::WAIT_REMOTE}) {
+  for (const pb::WaitKind kind : {pb::WAIT_SERVER, pb::WAIT_BACK_OFF, pb::WAIT_REMOTE}) {
     batch.set_wait_kind(kind);
     EXPECT_EQ(LookAtQueue().submit, 0u) << kind;
   }

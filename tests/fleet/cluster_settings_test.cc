@@ -41,20 +41,16 @@ TEST(ClusterSettings, KeepAnyTextInTheirFile) {
   EXPECT_EQ(ClusterSettings::Parse({"", "workers", "slots many", "later 1"}), ClusterSettings());
 }
 
-TEST(ClusterSettings, OfAnEarlierReleaseKeepAllOptionsAfterTheOpening) {
+TEST(ClusterSettings, OfAnEarlierReleaseKeepAllOptions) {
   const TempDir dir;
   WriteFile(dir / "settings", "newer_option --cache\nnewer_option /a #b\nworkers 2\n");
   WriteFile(dir / "hosts", "n1 #newer: cache='/a #b'\n");
   JobPlan slurm;
   WriteFile(dir / "slurm", slurm.Text() + "newer_option --cache\nnewer_option /a #b\n");
   const WorkerSettings worker = {"", {{"--cache", "/a #b"}}};
-  for (int opening = 0; opening < 2; ++opening) {
-    const absl::StatusOr<ClusterRecord> record = ClusterRecord::Open(dir / "");
-    ASSERT_TRUE(record.ok()) << record.status();
-    EXPECT_EQ(RecordedSettings(dir / ""), (ClusterSettings{.workers = 2, .worker = worker}));
-    EXPECT_EQ(record->hosts().at(0).worker, worker);
-    EXPECT_EQ(RecordedJobs(dir / "").value_or(slurm).worker, worker);
-  }
+  EXPECT_EQ(RecordedSettings(dir / ""), (ClusterSettings{.workers = 2, .worker = worker}));
+  EXPECT_EQ(RecordedHosts(dir / "").at(0).worker, worker);
+  EXPECT_EQ(RecordedJobs(dir / "").value_or(slurm).worker, worker);
 }
 
 TEST(ClusterSettings, CountTheWorkersOfAnEarlierVersion) {

@@ -92,10 +92,12 @@ TEST(Keys, RefusesWhatIsNoKey) {
       ": it does not contain a Fanmill key; for a new cluster, create one with fanmill keygen";
   for (const std::string& text :
        {std::string(), good.substr(1), good + "x", good.substr(0, 40), std::string(1000, 'x'),
-        good.substr(0, 41) + other + "\n", std::string(81, '\0'), "~" + good.substr(1)}) {
+        good.substr(0, 41) + other + "\n", "~" + good.substr(1)}) {
     WriteFile(path, text);
     EXPECT_EQ(WhyNot(path), no_key) << text;
   }
+  WriteFile(path, std::string(81, '\0'));
+  EXPECT_NE(WhyNot(path).find("it contains a NUL byte"), std::string::npos);
   WriteFile(path, good);
   EXPECT_EQ(WhyNot(path), "");
 }

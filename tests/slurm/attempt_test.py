@@ -98,6 +98,13 @@ class Requeue(AttemptTest):
         self.assertIn("only itself", self.output("scontrol requeue 1; true", code=1))
         self.assert_refused(1, "inside a job", "as-slurm", "scontrol", "requeue", "1")
 
+    def test_a_requeue_needs_no_variable_for_its_mark(self):
+        job = self.sbatch("--wrap", 'echo "run ${SLURM_RESTART_COUNT:-0}" >>runs; '
+                          '[ -z "$SLURM_RESTART_COUNT" ] || exit 0; '
+                          "env -u FANMILL_JOB_MARKS scontrol requeue $SLURM_JOB_ID")
+        self.until(lambda: self.state(job).startswith("COMPLETED"))
+        self.assertEqual(self.read("runs"), "run 0\nrun 1\n")
+
     def test_the_death_of_a_worker_counts_as_a_restart(self):
         self.start_worker("doomed", 1, "--tag", "own")
         job = self.sbatch("-Cown", "--wrap", "echo ${SLURM_RESTART_COUNT-first} >>runs; "

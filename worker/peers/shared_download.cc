@@ -33,7 +33,7 @@ absl::Status SharedDownload::Run(const PieceList& pieces, Write write) {
     if (!advice_.has_value()) {
       const absl::StatusOr<pb::StoreReply> reply = reports_->Receive();
       if (!reply.ok()) return reply.status();
-      advice_ = reply->source();  // That of an older sink is empty, which names the sink.
+      advice_ = reply->source();
     }
     request_.set_source(advice_->source());
     speed_ = {};
