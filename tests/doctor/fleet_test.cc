@@ -23,6 +23,7 @@ class DoctorFleet : public testing::Test {
     batch().set_tasks(3);
     batch().set_age_us(Seconds(30).count());
     batch().set_waiting("waiting for workers with handler 'exec': 0 of 1 ready");
+    batch().set_wait_kind(pb::WAIT_NO_WORKER);
   }
 
   pb::CommandReply& status() { return facts_.status.value(); }
@@ -80,6 +81,7 @@ TEST_F(DoctorFleet, ReportsTooFewWorkersUnlessTheBatchStartsWithoutThem) {
   AddReadyWorker();
   batch().set_min_workers(2);
   batch().set_waiting("waiting for workers with handler 'exec': 1 of 2 ready");
+  batch().set_wait_kind(pb::WAIT_FEW_WORKERS);
   EXPECT_THAT(Causes(), ElementsAre("too_few_workers"));
   batch().set_start_timeout_us(Seconds(60).count());
   EXPECT_THAT(Causes(), IsEmpty());
@@ -133,6 +135,7 @@ TEST_F(DoctorFleet, AdvisesTheUpgradeOfWorkersBelowTheVentilator) {  // R153
 TEST_F(DoctorFleet, ReportsARetryThatIsTooLargeForEachWorker) {  // R167
   AddReadyWorker();
   batch().clear_waiting();
+  batch().clear_wait_kind();
   batch().set_memory_wanted_bytes(1 << 30);
   EXPECT_THAT(Causes(), IsEmpty());
   batch().set_memory_wanted_bytes(2ULL << 30);
@@ -184,6 +187,7 @@ TEST_F(DoctorFleet, CountsManyBatchesWithTheSameVerdict) {
 
 TEST_F(DoctorFleet, ReportsSetAsideHostsOnlyIfNoneIsLeft) {
   batch().clear_waiting();
+  batch().clear_wait_kind();
   batch().add_set_aside("n1: no such directory; its tasks go to other hosts");
   EXPECT_THAT(Causes(), IsEmpty());
   batch().set_no_host_left(true);
@@ -221,6 +225,7 @@ TEST_F(DoctorFleet, ExplainsTheSilenceOfASuspendedJob) {
   UseSlurm("suspended", "");
   facts_.report.summary.emplace_back("Slurm has suspended job 7");
   batch().clear_waiting();
+  batch().clear_wait_kind();
   earlier_.Add("workers", {"worker_silent", "silent", "kill -CONT", "slurm-7"});
   EXPECT_THAT(Causes(), ElementsAre("slurm_suspended"));
 }
@@ -228,6 +233,7 @@ TEST_F(DoctorFleet, ExplainsTheSilenceOfASuspendedJob) {
 TEST_F(DoctorFleet, DoesNotMissTheWorkerOfAJobThatHasEnded) {
   UseSlurm("running", "");
   batch().clear_waiting();
+  batch().clear_wait_kind();
   pb::Member& worker = *facts_.status->add_members();
   worker.set_name("slurm-6");
   worker.set_gone(true);

@@ -292,7 +292,7 @@ TEST_F(SessionLeaving, StartsNothingAfterAPauseUntilItIsAnswered) {  // R55
   EXPECT_EQ(stage_.HearReply([](pb::LeaseReply& reply) { reply.set_ask(true); }),
             Lines{"LeaseReport sequence=2 held=1 running=1 paused"})
       << "a ping may have waited in a buffer all the time";
-  EXPECT_EQ(stage_.HearReply([](pb::LeaseReply& reply) { reply.set_pause(1); }),
+  EXPECT_EQ(stage_.HearReply([&](pb::LeaseReply& reply) { reply.set_pause(report.pause()); }),
             Lines{"RunTasks slot=0 tasks=1"});
 }
 
