@@ -68,8 +68,9 @@ endforeach()
 
 find_library(sqlite_archive libsqlite3.a)
 if(sqlite_archive)
-  set_target_properties(${fanmill_sqlite} PROPERTIES IMPORTED_LOCATION "${sqlite_archive}"
-                        INTERFACE_LINK_LIBRARIES m)
+  # The three servers start seldom. They share the library, which makes each package smaller.
+  set(is_server "$<BOOL:$<TARGET_PROPERTY:FANMILL_IS_SERVER>>")
+  set(fanmill_sqlite "$<IF:${is_server},${fanmill_sqlite},${sqlite_archive}>" m)
 endif()
 
 add_library(fanmill_spdlog STATIC ${CMAKE_CURRENT_LIST_DIR}/spdlog.cc)

@@ -10,6 +10,7 @@ add_library(controller_core STATIC controller.cc membership.cc ready_workers.cc 
 target_link_libraries(controller_core PUBLIC fanmill_core absl::strings)
 
 add_executable(fanmill-controller main.cc)
+set_property(TARGET fanmill-controller PROPERTY FANMILL_IS_SERVER ON)
 target_link_libraries(fanmill-controller PRIVATE controller_core fanmill_daemon fanmill_version guarded_accept)
 fanmill_man_pages(fanmill-controller)
 fanmill_warm(controller_core fanmill-controller)

@@ -7,6 +7,7 @@ add_library(sink_core STATIC ack_link.cc acks.cc admission.cc batch_fold.cc batc
 target_link_libraries(sink_core PUBLIC fanmill_core fanmill_details fanmill_files absl::btree)
 
 add_executable(fanmill-sink main.cc)
+set_property(TARGET fanmill-sink PROPERTY FANMILL_IS_SERVER ON)
 target_link_libraries(fanmill-sink PRIVATE sink_core fanmill_daemon fanmill_transfer fanmill_version guarded_accept)
 fanmill_man_pages(fanmill-sink)
 fanmill_warm(fanmill-sink)

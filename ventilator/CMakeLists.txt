@@ -19,6 +19,7 @@ target_link_libraries(ventilator_core PUBLIC fanmill_command fanmill_core absl::
                       absl::flat_hash_map absl::inlined_vector)
 
 add_executable(fanmill-ventilator main.cc)
+set_property(TARGET fanmill-ventilator PROPERTY FANMILL_IS_SERVER ON)
 target_link_libraries(fanmill-ventilator PRIVATE ventilator_core fanmill_daemon fanmill_version guarded_accept)
 fanmill_man_pages(fanmill-ventilator)
 fanmill_warm(fanmill-ventilator)

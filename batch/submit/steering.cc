@@ -28,9 +28,7 @@ Duration SilenceOf(const pb::Holder& holder) {
   return Micros(static_cast<int64_t>(holder.silent_us()));
 }
 
-bool CannotObey(const pb::Holder& holder) {
-  return SilenceOf(holder) >= kHolderSilentAfter;
-}
+bool CannotObey(const pb::Holder& holder) { return SilenceOf(holder) >= kHolderSilentAfter; }
 
 }  // namespace
 

@@ -160,8 +160,7 @@ absl::Status CachePruning::PruneWorkers() {
   ASSIGN_OR_RETURN(const pb::CommandReply reply, AskWorkersToPrune(*cluster, patience_));
   for (const bool is_gone : {false, true}) {  // A lost worker may have a successor of its name.
     for (const pb::Member& member : reply.members()) {
-      if (member.role() == pb::WORKER && member.gone() == is_gone)
-        OnWorker(member);
+      if (member.role() == pb::WORKER && member.gone() == is_gone) OnWorker(member);
     }
   }
   return absl::OkStatus();

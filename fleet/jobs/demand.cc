@@ -167,8 +167,7 @@ uint64_t PlacesMaxOf(const pb::BatchProgress& batch) {
 
 // The status does not tell how many tasks wait for more memory, but at most `memory_retries` do.
 // A job with more memory can run the other tasks too. R167
-void AddTasks(const client::BatchStatus& status, Needs needs, const Pace& pace,
-              DemandSum& sum) {
+void AddTasks(const client::BatchStatus& status, Needs needs, const Pace& pace, DemandSum& sum) {
   const pb::BatchProgress& batch = status.progress;
   const uint64_t startable = StartableOf(batch);
   const uint64_t places = PlacesMaxOf(batch);

@@ -58,7 +58,7 @@ struct Term {
   const char* excludes = nullptr;  // the name of an earlier row
   Scope scope = Scope::kAnyBatch;
   Line line = Line::kLimits;
-  InStage in_stage;       // It has no default, because a wrong choice reuses stale results.
+  InStage in_stage;  // It has no default, because a wrong choice reuses stale results.
   // Replaces the term's part of the spec. The writer keeps the first error.
   void (*write)(TermWriter& in, pb::Spec& spec) = nullptr;
   // Returns the value as a user types it. It is null if no list of options may show the term.

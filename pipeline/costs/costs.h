@@ -86,7 +86,7 @@ class Costs {
   uint64_t ok_count_ = 0;        // at the last Update
   double seconds_per_byte_ = 0;  // for the order of tasks without a cost
   double longest_seconds_ = 0;   // likewise, if they have no size either
-  rows::Success success_;  // It keeps its memory from task to task.
+  rows::Success success_;        // It keeps its memory from task to task.
 };
 
 }  // namespace fanmill::pipeline

@@ -24,7 +24,7 @@ struct Request {
   Array array = {};    // It is empty for a single job.
   pb::Spec spec = {};  // It lacks the command, the variables, the files and the order.
   Words notices = {};
-  Words caller_env = {};         // the caller's variables that `--export` does not name
+  Words caller_env = {};  // the caller's variables that `--export` does not name
 };
 
 // The job gets at least `least`.
