@@ -10,7 +10,7 @@ cd "$root"
 . build-aux/prepare.sh
 since=f03827e
 # If this script has become slow, move this commit forward to one at which it passes.
-passed=71f77dfa
+passed=7988ad8b
 build="build-lint"
 
 case $* in
